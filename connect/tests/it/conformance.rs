@@ -64,7 +64,7 @@ impl SinkUnderTest for FileSink {
     }
 
     fn record(&self, offset: i64) -> SinkRecord {
-        let value = SchemaAndValue::new(Schema::string(), Value::string(offset.to_string()));
+        let value = SchemaAndValue::new(Schema::string(), Value::string(&offset.to_string()));
         SinkRecord {
             record: ConnectRecord { topic: "lines".into(), value, ..ConnectRecord::default() },
             original: TopicPartition::new("lines", 0),
