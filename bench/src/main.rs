@@ -18,7 +18,8 @@
 //! | `latency`, `many`, `failover` | half of the saturation rate; 1,000 and 10,000 partitions; a killed leader |
 //! | `moves`, `admin` | what growing and shrinking copies, beside the least; the brokers' admin ports |
 //! | `stats`, `figures` | medians, spreads, ratios pair by pair; tables of them |
-//! | `report` | the Markdown that goes into `docs/performance.md` |
+//! | `results` | what the rows have cost |
+//! | `report`, `page` | the sections that a run writes; how they get into `docs/performance.md` |
 #![allow(clippy::print_stdout)] // a command line tool
 
 mod admin;
@@ -33,7 +34,9 @@ mod latency;
 mod machine;
 mod many;
 mod moves;
+mod page;
 mod report;
+mod results;
 mod rows;
 mod server;
 mod stats;
@@ -47,7 +50,8 @@ use clap::{Parser, ValueEnum};
 
 use failover::Victim;
 use figures::Figures;
-use report::{FLOOR, Report, Results};
+use report::Report;
+use results::{FLOOR, Results};
 use rows::Row;
 use server::{Cluster, Plan, Subject};
 
@@ -78,12 +82,23 @@ struct Options {
     /// Fills the memory with pages of a file first, as on a machine that has run for long.
     #[arg(long)]
     full_memory: bool,
-    /// Where the Markdown goes; standard output when absent.
+    /// The page in which the measured sections are replaced; standard output when absent.
     #[arg(long)]
     out: Option<PathBuf>,
     /// A sentence about the image size, measured elsewhere, to be quoted in the report.
     #[arg(long)]
     image_size: Option<String>,
+}
+
+impl Options {
+    /// Those that say how much is measured, as they are given to `cargo xtask bench`.
+    fn as_typed(&self) -> String {
+        let shrink = (self.shrink > 1).then(|| format!("--shrink {}", self.shrink));
+        let row = self.row.as_ref().map(|row| format!("--row '{row}'"));
+        let memory = self.full_memory.then(|| "--full-memory".to_owned());
+        let all = [Some(format!("--runs {}", self.runs)), shrink, row, memory];
+        all.into_iter().flatten().collect::<Vec<_>>().join(" ")
+    }
 }
 
 /// A part of the report.
@@ -137,7 +152,8 @@ fn main() -> Result<()> {
         rows::all().into_iter().filter(only).map(shrunk).collect()
     };
     let report = Report {
-        runs: options.runs,
+        options: options.as_typed(),
+        full_memory: options.full_memory,
         image_size: options.image_size.clone(),
         single: Results::new(&rows(options.shrink)),
         three: Results::new(&rows(options.shrink * THREE_SHRINK)),
@@ -167,13 +183,20 @@ fn main() -> Result<()> {
             }
         }
     }
-    let text = report::markdown(&bench.report);
-    match bench.options.out {
-        Some(path) => std::fs::write(&path, text)
-            .with_context(|| format!("failed to write {}", path.display()))?,
-        None => println!("{text}"),
-    }
-    Ok(())
+    write_page(bench.options.out.as_deref(), &bench.report.sections())
+}
+
+fn write_page(path: Option<&Path>, sections: &[page::Section]) -> Result<()> {
+    let Some(path) = path else {
+        println!("{}", page::with_sections("", sections));
+        return Ok(());
+    };
+    let old = match std::fs::read_to_string(path) {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => "# Performance\n".to_owned(),
+        read => read.with_context(|| format!("failed to read {}", path.display()))?,
+    };
+    std::fs::write(path, page::with_sections(&old, sections))
+        .with_context(|| format!("failed to write {}", path.display()))
 }
 
 impl Bench {

@@ -22,8 +22,6 @@ pub(crate) struct Row {
     /// Bytes of value in a record; there is no key.
     pub(crate) record_bytes: u32,
     pub(crate) load: Load,
-    /// What a profile of the brokers shows on top: the reason, where the row misses its aim.
-    pub(crate) dominated_by: &'static str,
 }
 
 impl Row {
@@ -52,7 +50,6 @@ pub(crate) fn warm_up() -> Vec<Row> {
         records: 1_000_000,
         record_bytes,
         load: Load::Produce { settings, throughput: -1 },
-        dominated_by: "",
     };
     vec![
         produce("warm-1", 100, &["acks=all", "batch.size=16384", "linger.ms=0"]),
@@ -62,16 +59,12 @@ pub(crate) fn warm_up() -> Vec<Row> {
 
 /// All rows, in the order in which they run against one broker process.
 pub(crate) fn all() -> Vec<Row> {
-    const BYTES: &str = "receiving, checksumming and writing the bytes, once a replica, is most of the work of both.";
-    const REQUESTS: &str =
-        "system calls and wake-ups of requests, one follower's fetch for about every produce.";
-    let produce = |name, topic, records, record_bytes, settings, throughput, dominated_by| Row {
+    let produce = |name, topic, records, record_bytes, settings, throughput| Row {
         name,
         topic,
         records,
         record_bytes,
         load: Load::Produce { settings, throughput },
-        dominated_by,
     };
     vec![
         // Bytes copied and checksummed dominate.
@@ -82,7 +75,6 @@ pub(crate) fn all() -> Vec<Row> {
             1024,
             &["acks=all", "batch.size=65536", "linger.ms=5"],
             -1,
-            BYTES,
         ),
         // The cost of a request and of an append dominates.
         produce(
@@ -92,7 +84,6 @@ pub(crate) fn all() -> Vec<Row> {
             1024,
             &["acks=all", "batch.size=16384", "linger.ms=0"],
             -1,
-            REQUESTS,
         ),
         // Nothing that costs a record may be done at all.
         produce(
@@ -102,7 +93,6 @@ pub(crate) fn all() -> Vec<Row> {
             100,
             &["acks=all", "batch.size=65536", "linger.ms=5"],
             -1,
-            BYTES,
         ),
         produce(
             "1 KiB lz4",
@@ -111,7 +101,6 @@ pub(crate) fn all() -> Vec<Row> {
             1024,
             &["acks=all", "batch.size=65536", "linger.ms=5", "compression.type=lz4"],
             -1,
-            BYTES,
         ),
         // Wake-ups and system calls of a request.
         produce(
@@ -121,7 +110,6 @@ pub(crate) fn all() -> Vec<Row> {
             1024,
             &["acks=all", "batch.size=1", "linger.ms=0"],
             2_000,
-            REQUESTS,
         ),
         Row {
             name: "consume 1 KiB",
@@ -132,7 +120,6 @@ pub(crate) fn all() -> Vec<Row> {
                 written_by: "1 KiB, batch 64 KiB, linger 5 ms",
                 isolation: UNCOMMITTED,
             },
-            dominated_by: BYTES,
         },
         // Requests between client and coordinator, and a marker in each partition.
         Row {
@@ -141,7 +128,6 @@ pub(crate) fn all() -> Vec<Row> {
             records: 500_000,
             record_bytes: 1024,
             load: Load::Transactions { records_each: 100 },
-            dominated_by: REQUESTS,
         },
         Row {
             name: "consume 1 KiB, read_committed",
@@ -149,7 +135,6 @@ pub(crate) fn all() -> Vec<Row> {
             records: 500_000,
             record_bytes: 1024,
             load: Load::Consume { written_by: TRANSACTIONS, isolation: "read_committed" },
-            dominated_by: BYTES,
         },
     ]
 }

@@ -123,17 +123,7 @@ pub(crate) fn markdown(rows: &[Row], seed: u64) -> String {
         let _ = writeln!(text, "| {} |", row.cells().join(" | "));
     }
     text.push_str("\n## What happens, and what a user sees\n\n");
-    for row in rows {
-        let _ = writeln!(text, "- **{}**: {}", row.scenario.name, row.scenario.story);
-        let notes = row.outcome.as_ref().map_or(&[][..], |outcome| &outcome.notes);
-        for note in notes {
-            let _ = writeln!(text, "  - {}", note.replace('\n', " "));
-        }
-        let again = row.outcome.as_ref().map_or(0, |outcome| outcome.verdict.sent_again);
-        if again > 0 {
-            let _ = writeln!(text, "  - {again} records are there twice: {SENT_AGAIN}.");
-        }
-    }
+    text.push_str(&stories(rows));
     let _ = write!(text, "\n## Settings\n\n{}\n", load::quoted());
     let mut sizes: Vec<usize> = rows.iter().map(|row| row.brokers).collect();
     sizes.sort_unstable();
@@ -148,6 +138,27 @@ pub(crate) fn markdown(rows: &[Row], seed: u64) -> String {
         );
     }
     let _ = write!(text, "\nSeed {seed}. {LIMITS}\n");
+    text
+}
+
+/// Each scenario once, with what its first run has noted, and the records that any of its runs has twice.
+fn stories(rows: &[Row]) -> String {
+    let mut text = String::new();
+    for (number, row) in rows.iter().enumerate() {
+        let is_same = |other: &&Row| other.scenario.name == row.scenario.name;
+        if rows[..number].iter().any(|other| is_same(&other)) {
+            continue;
+        }
+        let _ = writeln!(text, "- **{}**: {}", row.scenario.name, row.scenario.story);
+        for note in row.outcome.iter().flat_map(|outcome| &outcome.notes) {
+            let _ = writeln!(text, "  - {}", note.replace('\n', " "));
+        }
+        let outcomes = rows.iter().filter(is_same).flat_map(|row| &row.outcome);
+        let again: usize = outcomes.map(|outcome| outcome.verdict.sent_again).sum();
+        if again > 0 {
+            let _ = writeln!(text, "  - {again} records are there twice: {SENT_AGAIN}.");
+        }
+    }
     text
 }
 
@@ -194,14 +205,14 @@ mod tests {
     }
 
     #[test]
-    fn the_page_has_a_line_with_figures_and_a_story_for_each_run() {
+    fn the_page_has_a_line_with_figures_for_each_run_and_a_story_for_each_scenario() {
         let scenario = scenario::all()[0];
         let lines = "T\t0\t0\t1\nK\t0\t0\t0\t2000000001\nF\t1\t0\tX\t2000000002\n";
         let failed = Row { scenario, brokers: 1, outcome: Err("no\nway".into()) };
         let text = markdown(&[row(scenario, lines), failed], 7);
         assert!(text.contains("| kill-leader | 3 | 1 | 0 | 1 | 0 | 0 | 1 | 2.0 s |\n"), "{text}");
         assert!(text.contains("| kill-leader | 1 | no verdict: no way |\n"), "{text}");
-        assert!(text.contains("- **kill-leader**: The leader"), "{text}");
+        assert_eq!(text.matches("- **kill-leader**: The leader").count(), 1, "{text}");
         assert!(text.contains("  - broker 0 ended\n"), "{text}");
     }
 }

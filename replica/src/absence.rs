@@ -38,11 +38,11 @@ impl Replica {
     }
 
     /// Notes whether this follower has all that was committed when its leader answered. One that is in sync always has; what the metadata
-    /// says of that may be as old as the absence.
-    pub(crate) fn note_complete(&mut self, high_watermark: i64, wall_ms: i64) {
+    /// says of that may be as old as the absence. `has_grown`: whether the answer has added records.
+    pub(crate) fn note_complete(&mut self, high_watermark: i64, has_grown: bool, wall_ms: i64) {
         if self.log.end_offset() >= high_watermark {
             self.last_complete = LastComplete::At(wall_ms);
-        } else if self.log.size() == 0 || self.is_being_filled(wall_ms) {
+        } else if self.log.size() == 0 || (has_grown && self.is_being_filled(wall_ms)) {
             self.last_complete = LastComplete::Filling(wall_ms);
         }
     }

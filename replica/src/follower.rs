@@ -128,7 +128,7 @@ impl Replica {
         if !self.is_current(position) {
             return Ok(Changed::default());
         }
-        self.note_complete(answer.high_watermark, wall_ms);
+        self.note_complete(answer.high_watermark, false, wall_ms);
         let mut taken = Ok(());
         for batch in batches(answer.records.clone()) {
             taken = self.take_batch(batch, answer, wall_ms);
@@ -141,7 +141,8 @@ impl Replica {
         {
             return Err(error);
         }
-        self.note_complete(answer.high_watermark, wall_ms);
+        let has_grown = self.log.end_offset() > position.offset;
+        self.note_complete(answer.high_watermark, has_grown, wall_ms);
         let committed = self.learn_high_watermark(answer.high_watermark);
         // Never past what is committed: a leader's start is not.
         let start = answer.log_start_offset.min(self.high_watermark.offset);

@@ -33,7 +33,7 @@ pub(crate) struct Args {
     /// A sentence about the image's size for the report, such as "21 MB (distroless base and binary)"
     #[arg(long)]
     image_size: Option<String>,
-    /// Where the report goes
+    /// The page in which the measured sections are replaced
     #[arg(long, default_value = "docs/performance.md")]
     out: PathBuf,
 }

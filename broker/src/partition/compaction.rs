@@ -2,13 +2,12 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
 
 use protocol::Uuid;
 use storage::log::{Compaction, KeyOffsets, OpenError, ReadError};
 use thiserror::Error;
 
+use super::compaction_pace::Pace;
 use super::hosted::Partition;
 use super::registry::Partitions;
 
@@ -16,9 +15,6 @@ use super::registry::Partitions;
 const RETRY_MS: u64 = 10 * 60 * 1000;
 /// The same where only room on the disk or a file descriptor was missing: compaction makes room.
 const RETRY_TRANSIENT_MS: u64 = 30 * 1000;
-
-/// Longest sleep while a run writes a segment anew: a topic that is deleted waits for it.
-const LONGEST_NAP: Duration = Duration::from_millis(100);
 
 /// Why a partition is not compacted. Its log is as it was, or the part of it that was reached is compacted.
 #[derive(Debug, Error)]
@@ -41,39 +37,6 @@ impl CompactionError {
                 RETRY_TRANSIENT_MS
             }
             _ => RETRY_MS,
-        }
-    }
-}
-
-/// Slows a run down to `log.cleaner.io.max.bytes.per.second`.
-struct Pace<'a> {
-    /// It may change while the run goes on.
-    bytes_per_second: &'a dyn Fn() -> f64,
-    moved: Arc<AtomicU64>,
-    begun: Instant,
-}
-
-impl Pace<'_> {
-    /// How much too early the bytes so far have been moved.
-    fn ahead(&self, elapsed: Duration) -> Duration {
-        let seconds =
-            self.moved.load(Ordering::Relaxed) as f64 / (self.bytes_per_second)().max(1.0);
-        let due = Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX);
-        due.saturating_sub(elapsed)
-    }
-
-    /// Sleeps for a moment if the run is too fast.
-    fn nap(&self) {
-        let ahead = self.ahead(self.begun.elapsed());
-        if !ahead.is_zero() {
-            std::thread::sleep(ahead.min(LONGEST_NAP));
-        }
-    }
-
-    /// Sleeps until the run is not too fast any more.
-    fn sleep(&self, is_stopped: &dyn Fn() -> bool) {
-        while !is_stopped() && !self.ahead(self.begun.elapsed()).is_zero() {
-            self.nap();
         }
     }
 }
@@ -114,8 +77,7 @@ impl Compactor {
         }
         let Some((partition, run)) = best else { return false };
         let home = partition.home();
-        let (moved, begun) = (run.moved_bytes(), Instant::now());
-        let pace = Pace { bytes_per_second, moved, begun };
+        let pace = Pace::new(bytes_per_second, run.moved_bytes());
         match partition.compact(run, buffer_bytes, &pace, is_stopped) {
             Ok((before, after)) => {
                 tracing::info!(%partition, before, after, "compacted");
@@ -142,7 +104,7 @@ impl Partition {
     fn plan_compaction(&self, now_ms: i64) -> Option<Compaction> {
         let rules = self.settings().compaction?;
         let inner = self.inner.lock();
-        if inner.is_copied() {
+        if inner.is_copied() || inner.replica.log().is_failed() {
             return None;
         }
         let replica = &inner.replica;
@@ -160,7 +122,7 @@ impl Partition {
         let mut keys = KeyOffsets::new(buffer_bytes);
         // Asked after each batch.
         let must_end = || {
-            pace.nap();
+            pace.sleep_once();
             is_stopped()
         };
         run.index(&mut keys, &must_end)?;
@@ -192,16 +154,6 @@ mod tests {
     use storage::DiskError;
 
     use super::*;
-
-    #[test]
-    fn a_run_keeps_to_a_rate() {
-        let (moved, begun) = (Arc::new(AtomicU64::new(3_000)), Instant::now());
-        let mut pace = Pace { bytes_per_second: &|| 1_000.0, moved, begun };
-        assert_eq!(pace.ahead(Duration::from_secs(1)), Duration::from_secs(2));
-        assert_eq!(pace.ahead(Duration::from_secs(3)), Duration::ZERO);
-        pace.bytes_per_second = &|| f64::MAX;
-        assert_eq!(pace.ahead(Duration::ZERO), Duration::ZERO);
-    }
 
     #[test]
     fn a_full_disk_is_tried_again_soon() {

@@ -18,12 +18,14 @@
 //! | [`reopen`] | what follows when a log directory closes, or opens again |
 //! | [`housekeeping`] | retention, checkpoints, expiry; the clean stop |
 //! | [`compaction`] | of compacted topics only the newest record of each key stays |
+//! | [`compaction_pace`] | how fast a compaction may read and write |
 //! | [`settings`] | a topic's configs as the partition needs them |
 //!
 //! A record is committed (visible, and acknowledged under acks=all) when it is on every in-sync replica, and on the disk
 //! of this one if `log.flush.before.ack` says so: what a consumer has seen does not vanish with the power.
 
 mod compaction;
+mod compaction_pace;
 mod directories;
 mod flush;
 mod following;

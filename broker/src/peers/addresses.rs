@@ -60,15 +60,13 @@ impl Peers {
             }
             inner.places.of_others(own)
         };
-        let peers = Arc::clone(self);
-        tokio::spawn(tokio::time::timeout(LOOK_UP_TIMEOUT, async move {
-            for place in places {
-                peers.look_up(place).await;
-            }
-        }));
+        // Each by itself: the name of a node that is gone may take all the time.
+        for place in places {
+            tokio::spawn(tokio::time::timeout(LOOK_UP_TIMEOUT, Arc::clone(self).look_up(place)));
+        }
     }
 
-    async fn look_up(&self, place: Address) {
+    async fn look_up(self: Arc<Self>, place: Address) {
         if let Ok(found) = tokio::net::lookup_host(place).await {
             found.for_each(|address| self.note_reached(address.ip()));
         }

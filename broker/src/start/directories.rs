@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf, absolute};
 use std::sync::Arc;
 
+use protocol::Uuid;
 use quorum::identity::{Identity, IdentityError};
 use storage::{Disk, DiskError, Flusher, LogDir, LogDirError, probe_room};
 use tokio_util::sync::CancellationToken;
@@ -70,28 +71,13 @@ impl Opener<'_> {
         if notes.is_none() && !paths.is_empty() {
             notes = Some(Notes::new(self.metadata_disk, &dir));
         }
-        let (mut further, mut closed) = (Vec::new(), Vec::new());
-        for path in paths {
+        let attempts = paths.iter().map(|path| {
             let name = path.display().to_string();
             let known = notes.as_ref().and_then(|notes| notes.id_of(&name));
-            let mut opened = self.open_one(path, known.is_some(), &first.log_dir, first_gate);
-            let same = |id| further.iter().find(|other: &&Directory| other.id == id);
-            if let Some(other) = opened.as_ref().ok().and_then(|directory| same(directory.id)) {
-                // A replica is found by the directory that was noted for it.
-                let why = format!("it is a copy of {}: name an empty directory", other.name);
-                opened = Err(Unopened::Offline(why));
-            }
-            match opened {
-                Ok(directory) => further.push(directory),
-                Err(Unopened::Refused(error)) => return Err(error),
-                Err(Unopened::Offline(why)) => {
-                    tracing::error!(
-                        "the log directory {name} cannot be used, and its replicas are offline until a start finds it again: {why}"
-                    );
-                    closed.push(ClosedDirectory { name, id: known });
-                }
-            }
-        }
+            let opened = self.open_one(path, known.is_some(), &first.log_dir, first_gate);
+            Attempt { name, known, opened }
+        });
+        let (further, closed) = without_copies(attempts.collect())?;
         if let Some(notes) = &mut notes {
             let opened =
                 further.iter().map(|directory| notes.opened(directory.id, &directory.name));
@@ -143,6 +129,43 @@ impl Opener<'_> {
         let name = path.display().to_string();
         Ok(Directory::new(identity.directory_id, name, log_dir, (Arc::new(flusher), gate)))
     }
+}
+
+/// What was found at a configured path.
+struct Attempt {
+    name: String,
+    /// The directory that was open there last.
+    known: Option<Uuid>,
+    opened: Result<Directory, Unopened>,
+}
+
+/// The directories that are used, and those that are not. Of a directory and a snapshot of it, the one at the path that was in use has the
+/// newer records, also while it cannot be opened.
+fn without_copies(
+    mut attempts: Vec<Attempt>,
+) -> Result<(Vec<Directory>, Vec<ClosedDirectory>), StartError> {
+    attempts.sort_by_key(|at| at.opened.as_ref().is_ok_and(|found| at.known != Some(found.id)));
+    let (mut open, mut closed) = (Vec::<Directory>::new(), Vec::<ClosedDirectory>::new());
+    for Attempt { name, known, opened } in attempts {
+        let why = match opened {
+            Ok(directory) => {
+                let others = open.iter().map(|other| (Some(other.id), &other.name));
+                let mut others = others.chain(closed.iter().map(|other| (other.id, &other.name)));
+                let Some((_, original)) = others.find(|(id, _)| *id == Some(directory.id)) else {
+                    open.push(directory);
+                    continue;
+                };
+                format!("it is a copy of {original}: take one of the two out of log.dirs")
+            }
+            Err(Unopened::Refused(error)) => return Err(error),
+            Err(Unopened::Offline(why)) => why,
+        };
+        tracing::error!(
+            "the log directory {name} cannot be used, and its replicas are offline until a start finds it again: {why}"
+        );
+        closed.push(ClosedDirectory { name, id: known });
+    }
+    Ok((open, closed))
 }
 
 /// Whether there is something in a directory that never was a log directory: folders in it may have names as partitions have.

@@ -156,6 +156,34 @@ async fn a_start_without_a_directory_keeps_its_replicas_offline_until_it_is_back
     broker.abort().await;
 }
 
+#[tokio::test]
+async fn a_snapshot_of_a_directory_does_not_take_its_place() {
+    let root = TempDir::new().unwrap();
+    start(root.path()).await.shutdown().await.unwrap();
+    let [first, snapshot, original] = ["a", "snapshot", "b"].map(|name| root.path().join(name));
+    std::fs::create_dir(&snapshot).unwrap();
+    for file in ["folder-mark", "meta.properties"] {
+        std::fs::hard_link(original.join(file), snapshot.join(file)).unwrap();
+    }
+    let dirs = [&first, &snapshot, &original].map(|path| path.display().to_string());
+    let offline_after_start = async || {
+        let config = wire::config(&first).with("log.dirs", &dirs.join(","));
+        let broker = Broker::start(config).await.unwrap();
+        let described = describe(&mut Conn::to(broker.addr()).await).await;
+        broker.shutdown().await.unwrap();
+        let offline = described.iter().filter(|directory| directory.error_code != 0);
+        let mut names: Vec<_> = offline.map(|directory| directory.log_dir.to_string()).collect();
+        names.sort();
+        names
+    };
+    assert_eq!(offline_after_start().await, [&*dirs[1]]);
+    let away = root.path().join("unmounted");
+    std::fs::rename(&original, &away).unwrap();
+    assert_eq!(offline_after_start().await, [&*dirs[2], &*dirs[1]]);
+    std::fs::rename(&away, &original).unwrap();
+    assert_eq!(offline_after_start().await, [&*dirs[1]]);
+}
+
 fn move_to(path: &str, partition: i32) -> AlterReplicaLogDirsRequest {
     let topic = AlterReplicaLogDirTopic { name: "t".into(), partitions: vec![partition] };
     let directory = AlterReplicaLogDir { path: Str::copy(path), topics: vec![topic] };

@@ -23,9 +23,13 @@ impl Shared {
         if self.kept_generation().is_some() { &self.joins } else { &self.coordinator }
     }
 
-    /// The connection on which no join waits for its answer.
-    pub(super) fn beside_join(&self) -> &Coordinator {
-        if self.kept_generation().is_some() { &self.coordinator } else { &self.joins }
+    /// Reports as lost what was kept, if the session has ended between two attempts to join: a coordinator may take the next one for
+    /// that of a new member, and answer without an error.
+    pub(super) fn lose_kept_if_expired(&self) {
+        if self.kept_generation().is_some() && self.is_expired() {
+            self.identity.lock().generation = -1;
+            self.protocol.lost(LostReason::SessionTimeout);
+        }
     }
 
     /// Reports as lost what was kept, if the coordinator has answered a join with an error after which others may have it.

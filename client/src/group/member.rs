@@ -13,7 +13,7 @@ use super::coordinator::Coordinator;
 use super::{Assigned, GroupError, Identity, LostReason, Shared, kept, lost};
 use crate::{ApiError, ClientError};
 
-/// Longest wait for the answer to a farewell.
+/// Longest wait for the answer to LeaveGroup.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What ends a generation.
@@ -61,7 +61,9 @@ pub(super) async fn run(shared: Arc<Shared>) {
             }
         }
     }
-    leave(&shared, if is_joining { shared.beside_join() } else { &shared.coordinator }).await;
+    // A join may wait for its answer on either connection, and nothing behind it is read.
+    let unused = Coordinator::new(&shared.coordinator.client, &shared.config.group_id);
+    leave(&shared, if is_joining { &unused } else { &shared.coordinator }).await;
     shared.ended.cancel();
 }
 
@@ -84,7 +86,7 @@ async fn join(shared: &Shared) -> Option<Assigned> {
             shared.lose_kept(&error);
         }
         match error.code() {
-            // The coordinator has told the id to come with.
+            // The coordinator has returned the id to come with.
             Some(ErrorCode::MEMBER_ID_REQUIRED) => continue,
             Some(
                 ErrorCode::UNKNOWN_MEMBER_ID
@@ -109,6 +111,7 @@ async fn join(shared: &Shared) -> Option<Assigned> {
         }
         tracing::debug!(group = shared.config.group_id, %error, "joining again");
         tokio::time::sleep(shared.coordinator.client.config().backoff(attempt)).await;
+        shared.lose_kept_if_expired();
         attempt += 1;
     }
 }
@@ -218,7 +221,7 @@ async fn give_up(shared: &Shared) -> End {
     }
 }
 
-/// Tells the coordinator, once, that the member goes. A static member does not say so unless it
+/// Sends LeaveGroup, once. A static member does not send it unless it
 /// leaves for good: it may come back.
 pub(super) async fn leave(shared: &Shared, coordinator: &Coordinator) {
     let identity = std::mem::replace(&mut *shared.identity.lock(), Identity::NOBODY);
@@ -227,7 +230,7 @@ pub(super) async fn leave(shared: &Shared, coordinator: &Coordinator) {
     if identity.member_id.is_empty() || comes_back {
         return;
     }
-    let farewell = async {
+    let leaving = async {
         let connection = coordinator.connection().await?;
         let mut request = LeaveGroupRequest {
             group_id: Str::copy(&shared.config.group_id),
@@ -248,7 +251,7 @@ pub(super) async fn leave(shared: &Shared, coordinator: &Coordinator) {
         ApiError::check(response.error_code)?;
         Ok::<(), ClientError>(())
     };
-    match tokio::time::timeout(LEAVE_TIMEOUT, farewell).await {
+    match tokio::time::timeout(LEAVE_TIMEOUT, leaving).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => tracing::debug!(group = shared.config.group_id, %error, "leaving"),
         Err(_) => tracing::debug!(group = shared.config.group_id, "leaving: no answer"),

@@ -103,6 +103,22 @@ async fn who_closes_while_it_joins_leaves_the_group_at_once() {
 }
 
 #[tokio::test]
+async fn who_is_dropped_while_it_keeps_partitions_leaves_the_group() {
+    let cluster = Cluster::start().await;
+    let (client, topic, group) = (cluster.client(), cluster.topic(4).await, group_name());
+    let [first, _slow, _third] = in_a_rebalance(&client, &config(&group), &topic).await;
+    // Its next heartbeats make it join.
+    tokio::time::sleep(Duration::from_millis(500)).await;
+    drop(first);
+    let left = async {
+        while client.admin().describe_group(&group).await.unwrap().members.len() > 2 {
+            tokio::time::sleep(POLL).await;
+        }
+    };
+    assert!(tokio::time::timeout(PATIENCE, left).await.is_ok());
+}
+
+#[tokio::test]
 async fn what_it_keeps_while_it_joins_can_be_lost() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(4).await, group_name());

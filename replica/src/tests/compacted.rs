@@ -214,6 +214,13 @@ fn a_replica_whose_filling_has_paused_for_long_keeps_nothing_that_was_deleted() 
     for day in 0..4 {
         compact(&mut leader, day * DAY_MS);
     }
+    // Answers without records are no progress.
+    flush(&mut follower);
+    for half_day in 1..10 {
+        let NextFetch::From(position) = follower.next_fetch() else { panic!("it fetches") };
+        let empty = FromLeader { position, records: Bytes::new(), ..answer };
+        let _ = follower.take(&empty, half_day * DAY_MS / 2).unwrap();
+    }
     follow(&mut follower, &leader, 5 * DAY_MS);
     assert_eq!(newest(&follower), newest(&leader));
 }

@@ -66,6 +66,13 @@ impl DiskError {
         Self { op, path: path.to_owned(), failure, source }
     }
 
+    /// The same failure as one of a folder's sync: for a caller that has changed the folder, and must not go on without knowing
+    /// whether the change is durable.
+    #[must_use]
+    pub fn into_failed_folder_sync(self) -> Self {
+        Self { op: SYNC_DIR, ..self }
+    }
+
     /// Whether the same call may work later and nothing that was written is in doubt: no room, or no descriptors.
     /// A failed sync is never so, whatever its reason.
     pub fn is_transient(&self) -> bool {

@@ -104,6 +104,8 @@ pub trait Disk: Send + Sync + Debug {
         file.truncate(0)?;
         file.write_at(&mut [IoSlice::new(content)], 0)?;
         file.sync()?;
+        // The sync of the folder needs a descriptor.
+        drop(file);
         self.rename(temporary, path)?;
         self.sync_dir(path.parent().unwrap_or(Path::new(".")))
     }

@@ -149,7 +149,7 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         default: Some("2147483647"),
         valid: AtLeast(1),
         update: ClusterWide,
-        doc: "The maximum number of connections we allow in the broker at any time. This limit is applied in addition to any per-ip limits configured using max.connections.per.ip. Further connections are closed, but not those of other brokers. There are never more than 100,000.",
+        doc: "The maximum number of connections we allow in the broker at any time. This limit is applied in addition to any per-ip limits configured using max.connections.per.ip. Further connections are closed; at the address of a registered or configured node the first 100 are always taken, also those of clients. There are never more than 100,000.",
     },
     ConfigDef {
         name: "max.connections.per.ip",
@@ -157,7 +157,7 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         default: Some("2147483647"),
         valid: AtLeast(0),
         update: ClusterWide,
-        doc: "The maximum number of connections we allow from each ip address. This can be set to 0 if there are overrides configured using max.connections.per.ip.overrides property. New connections from the ip address are dropped if the limit is reached, but not those of other brokers.",
+        doc: "The maximum number of connections we allow from each ip address. This can be set to 0 if there are overrides configured using max.connections.per.ip.overrides property. New connections from the ip address are dropped if the limit is reached; at the address of another node the first 100 are always taken.",
     },
     ConfigDef {
         name: "max.connections.per.ip.overrides",

@@ -88,7 +88,7 @@ impl Notes {
     /// Writes the file, durably.
     ///
     /// # Errors
-    /// The disk refuses.
+    /// The disk refuses. After a transient error the file is as it was.
     pub(crate) fn write(&self) -> Result<(), DiskError> {
         let mut text = format!("{VERSION}\n");
         for (id, path) in &self.directories {
@@ -97,7 +97,15 @@ impl Notes {
         for ((topic, partition), id) in &self.replicas {
             let _ = writeln!(text, "replica {topic} {partition} {id}");
         }
-        self.disk.write_file_atomically(&self.path, text.as_bytes())
+        let written = self.disk.write_file_atomically(&self.path, text.as_bytes());
+        written.map_err(|error| self.classify(error))
+    }
+
+    /// Only the step after the rename fails on the folder. The file may be the new one then, also where no more than a file descriptor
+    /// was missing.
+    fn classify(&self, error: DiskError) -> DiskError {
+        let is_after_rename = self.path.parent() == Some(&error.path);
+        if is_after_rename { error.into_failed_folder_sync() } else { error }
     }
 
     fn parse(&mut self, text: &str) -> Result<(), usize> {
@@ -126,5 +134,22 @@ impl Notes {
             _ => return None,
         }
         Some(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_missing_descriptor_is_transient_only_before_the_rename() {
+        let disk: Arc<dyn Disk> = Arc::new(storage::OsDisk);
+        let notes = Notes::new(&disk, Path::new("first"));
+        let is_transient = |path: &str| {
+            let error = DiskError::new("open", Path::new(path), rustix::io::Errno::MFILE.into());
+            notes.classify(error).is_transient()
+        };
+        assert!(is_transient("first/replica-directories.tmp"));
+        assert!(!is_transient("first"));
     }
 }

@@ -226,10 +226,12 @@ impl Copier {
         log.set_config(inner.replica.log().config().clone());
         let key = (partition.topic_id, partition.index);
         if let Err(error) = partitions.directories().moved(key, to) {
-            // Where it is not sure what was noted, both stay: the first directory has failed.
             if error.is_transient() {
                 drop(log);
                 remove(to, &partition);
+            } else {
+                // The next start may take either log, so both stay, and stay equal.
+                inner.replica.log_mut().fail();
             }
             partitions.directories().first().gate.refused(&error);
             inner.moving = None;

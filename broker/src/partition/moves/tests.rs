@@ -5,7 +5,8 @@ use protocol::Uuid;
 use protocol::records::{BatchBuilder, Compression, batches};
 use quorum::MetadataImage;
 use replica::{Divergence, FromLeader, NextFetch};
-use storage::FlushTarget;
+use storage::testing::{Call, HookedDisk};
+use storage::{Disk, FlushTarget, OsDisk};
 
 use super::*;
 use crate::partition::registry::tests::{NODE, append, image, image_of, with_two_directories};
@@ -15,7 +16,11 @@ const TOPIC: Uuid = Uuid([1; 16]);
 
 /// Starts with these two directories, as after a kill.
 fn start(root: &Path, image: &Arc<MetadataImage>) -> Partitions {
-    let hosted = with_two_directories(root);
+    start_with_notes_on(Arc::new(OsDisk), root, image)
+}
+
+fn start_with_notes_on(disk: Arc<dyn Disk>, root: &Path, image: &Arc<MetadataImage>) -> Partitions {
+    let hosted = with_two_directories(root, disk);
     hosted.put_strays_aside(image).unwrap();
     hosted.apply(image);
     hosted
@@ -204,4 +209,32 @@ fn a_crash_before_the_new_place_is_noted_leaves_the_old_log() {
     assert_eq!(partition.home().name, name_of(root.path(), "a"));
     assert_eq!(values(&partition), ["x"]);
     assert!(root.path().join(format!("b/t-0.{TOPIC}-stray")).exists());
+}
+
+/// The notes name the copy, though nobody knows whether they are durable: what the old log took now would be missing after a restart.
+#[test]
+fn a_log_takes_no_records_while_its_place_is_in_doubt() {
+    let root = tempfile::tempdir().unwrap();
+    let image = image_of(TOPIC, 2, 0);
+    let is_broken = Arc::new(AtomicBool::new(false));
+    let fails = Arc::clone(&is_broken);
+    let disk = HookedDisk::new(move |call, _| match call {
+        Call::SyncFolder if fails.load(Ordering::SeqCst) => Err(std::io::Error::other("broken")),
+        _ => Ok(()),
+    });
+    let hosted = start_with_notes_on(disk, root.path(), &image);
+    let partition = hosted.get("t", 1).unwrap();
+    append(&partition, "x");
+    FlushTarget::flush(&*partition).unwrap();
+    is_broken.store(true, Ordering::SeqCst);
+    hosted.move_replica("t", 1, &name_of(root.path(), "a")).unwrap();
+    hosted.copy_all(&|| false);
+    assert_eq!(partition.home().name, name_of(root.path(), "b"));
+    assert!(partition.inner.lock().replica.log().is_failed());
+    drop((partition, hosted));
+
+    let hosted = start(root.path(), &image);
+    let partition = hosted.get("t", 1).unwrap();
+    assert_eq!(partition.home().name, name_of(root.path(), "a"));
+    assert_eq!(values(&partition), ["x"]);
 }

@@ -203,7 +203,7 @@ fn in_two_directories(root: &Path) -> (Partitions, MetadataImage) {
         };
         both.apply(&MetadataRecord::PartitionChange(change)).unwrap();
     }
-    let hosted = with_two_directories(root);
+    let hosted = with_two_directories(root, Arc::new(OsDisk));
     hosted.apply(&Arc::new(both.clone()));
     (hosted, both)
 }

@@ -42,7 +42,10 @@ pub(in crate::partition) fn configured(
 }
 
 /// The log directories `a` and `b`, as they are after a kill.
-pub(in crate::partition) fn with_two_directories(root: &Path) -> Partitions {
+pub(in crate::partition) fn with_two_directories(
+    root: &Path,
+    notes_disk: Arc<dyn Disk>,
+) -> Partitions {
     let gate = LogDirGate::new(Arc::new(watch::Sender::new(None)));
     let gates = [Arc::clone(&gate), gate.beside()];
     let [first, second] = [("a", 10), ("b", 11)].map(|(name, id)| {
@@ -51,9 +54,9 @@ pub(in crate::partition) fn with_two_directories(root: &Path) -> Partitions {
         let directory = directory_of(&root.join(name), Arc::new(OsDisk), disks);
         Directory { id: Uuid([id; 16]), ..directory }
     });
-    let disk: Arc<dyn Disk> = Arc::new(OsDisk);
     let dir = root.join("a");
-    let notes = Notes::read(&disk, &dir).unwrap().unwrap_or_else(|| Notes::new(&disk, &dir));
+    let notes = Notes::read(&notes_disk, &dir).unwrap();
+    let notes = notes.unwrap_or_else(|| Notes::new(&notes_disk, &dir));
     Partitions::new(
         NODE,
         Directories::new(first, vec![second], Vec::new(), Some(notes)),
