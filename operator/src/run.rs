@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crds::{Cluster, Connect, Connector, Rebalance, StreamsApp, Topic, User};
-use futures_util::future::join_all;
+use futures_util::future::{BoxFuture, join_all};
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::Client;
 use kube::api::ListParams;
@@ -80,6 +80,20 @@ pub async fn run(config: OperatorConfig) -> Result<(), RunError> {
 /// # Errors
 /// As [`run`].
 pub async fn run_until(config: OperatorConfig, stop: CancellationToken) -> Result<(), RunError> {
+    boxed(config, stop).await
+}
+
+/// The body of an `async fn` is compiled in the crate that polls it. Behind this box all controllers are compiled here instead, beside the
+/// other crates and with this crate's own level of optimisation.
+#[inline(never)]
+fn boxed(
+    config: OperatorConfig,
+    stop: CancellationToken,
+) -> BoxFuture<'static, Result<(), RunError>> {
+    Box::pin(serve(config, stop))
+}
+
+async fn serve(config: OperatorConfig, stop: CancellationToken) -> Result<(), RunError> {
     let client = patience::client().await.map_err(|e| RunError::Kubernetes(Box::new(e)))?;
     let metrics = Arc::new(Metrics::new());
     let ports = CancellationToken::new();
@@ -103,7 +117,7 @@ pub async fn run_until(config: OperatorConfig, stop: CancellationToken) -> Resul
     result
 }
 
-/// Waits for the lease, runs the controllers, and ends when it is told to or when the lease is lost.
+/// Waits for the lease, runs the controllers, and ends on `stop` or when the lease is lost.
 async fn lead(
     client: Client,
     config: OperatorConfig,
