@@ -38,7 +38,8 @@ pub trait Connector: Send + Sync {
     /// Called once before [`Connector::task_configs`], on the worker that owns the connector.
     ///
     /// # Errors
-    /// The connector becomes FAILED with this error as its trace; its tasks go on with what they had.
+    /// The connector becomes FAILED with this error as its trace; its tasks go on with what they had. After a retriable error the
+    /// worker starts it again.
     fn start(&mut self, _context: ConnectorContext, _config: &Config) -> Result<(), ConnectError> {
         Ok(())
     }

@@ -26,6 +26,12 @@ impl DataError {
         DataError { message: message.into(), retriable: false, lacks: Some(what.into()) }
     }
 
+    /// The same kind of error in other words.
+    #[must_use]
+    pub fn reworded(self, message: impl Into<String>) -> DataError {
+        DataError { message: message.into(), ..self }
+    }
+
     /// What has to be fetched first.
     pub fn lacks(&self) -> Option<&str> {
         self.lacks.as_deref()

@@ -9,13 +9,16 @@
 //! * [`provider`]: values from outside a configuration.
 //! * [`config`]: definitions of configuration keys, and their validation.
 //! * [`schema`], [`value`], [`logical`], [`record`]: Connect's data model.
+//! * [`number_text`], [`base64`]: numbers and bytes as text, as Java writes them.
 //! * [`Plugin`]: how a crate offers what it has.
 
+pub mod base64;
 pub mod config;
 pub mod connector;
 pub mod converter;
 pub mod error;
 pub mod logical;
+pub mod number_text;
 mod plugin;
 pub mod provider;
 pub mod record;

@@ -7,8 +7,8 @@ use crate::config::{Config, ConfigDef};
 
 /// Gives values from outside a configuration. Its methods may block.
 pub trait ConfigProvider: Send + Sync + std::fmt::Debug {
-    /// The value of `key` at `path`; the path is empty where a provider has none. `None` when there is no such value: the text stays as
-    /// it is, as in Kafka.
+    /// The value of `key` at `path`; the path is empty where a provider has none. `None` when there is no such value: the worker then
+    /// refuses the configuration.
     ///
     /// # Errors
     /// When the path cannot be read, or may not be. The message must not show a value.

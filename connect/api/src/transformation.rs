@@ -15,6 +15,11 @@ pub trait Transformation: Send + Sync + std::fmt::Debug {
         record: ConnectRecord,
         offset: Option<i64>,
     ) -> Result<Option<ConnectRecord>, DataError>;
+
+    /// The topic that the records of `topic` have afterwards; `None` when that depends on each record.
+    fn route(&self, topic: &str) -> Option<String> {
+        Some(topic.to_owned())
+    }
 }
 
 /// A transformation as a plugin: its configuration keys and how to make one.
@@ -31,6 +36,14 @@ pub trait TransformationPlugin: Send + Sync {
 /// Chooses records.
 pub trait Predicate: Send + Sync + std::fmt::Debug {
     fn matches(&self, record: &ConnectRecord) -> bool;
+
+    /// As [`Predicate::matches`], for predicates that cannot always tell. The worker calls this one.
+    ///
+    /// # Errors
+    /// When there is no answer for this record. It goes to the error handler.
+    fn test(&self, record: &ConnectRecord) -> Result<bool, DataError> {
+        Ok(self.matches(record))
+    }
 }
 
 /// A predicate as a plugin: its configuration keys and how to make one.

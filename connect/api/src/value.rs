@@ -65,6 +65,11 @@ impl Struct {
         &self.values
     }
 
+    /// The values, for whoever makes another struct of them.
+    pub fn into_values(self) -> Vec<Value> {
+        self.values
+    }
+
     pub fn get(&self, field: &str) -> Option<&Value> {
         let (index, _) = self.schema.field(field)?;
         self.values.get(index)

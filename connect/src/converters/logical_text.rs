@@ -1,6 +1,7 @@
 //! Decimals, dates and times as text, as Java writes them.
 
-use crate::api::logical::{DATE, TIME, TIMESTAMP, decimal_scale, decimal_to_string};
+use crate::api::logical::{DATE, TIME, TIMESTAMP, decimal_scale};
+use crate::api::number_text::decimal;
 use crate::api::{Schema, Value};
 
 const MS_PER_DAY: i64 = 24 * 60 * 60 * 1000;
@@ -26,22 +27,6 @@ pub fn to_string(schema: &Schema, value: &Value, dates: Dates) -> Option<String>
         (TIMESTAMP, Value::Int64(ms)) => Some(time(*ms, dates, TIMESTAMP)),
         _ => None,
     }
-}
-
-/// `BigDecimal.toString`: with an exponent where there would be many zeros.
-fn decimal(unscaled: &[u8], scale: i32) -> Option<String> {
-    let digits = decimal_to_string(unscaled, 0)?;
-    let (sign, digits) = match digits.strip_prefix('-') {
-        Some(digits) => ("-", digits),
-        None => ("", digits.as_str()),
-    };
-    let exponent = i32::try_from(digits.len()).ok()? - 1 - scale;
-    if scale >= 0 && exponent >= -6 {
-        return decimal_to_string(unscaled, scale);
-    }
-    let (first, rest) = digits.split_at(1);
-    let point = if rest.is_empty() { "" } else { "." };
-    Some(format!("{sign}{first}{point}{rest}E{exponent:+}"))
 }
 
 fn time(ms: i64, dates: Dates, type_: &str) -> String {

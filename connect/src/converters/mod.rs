@@ -1,6 +1,5 @@
 //! The converters that come with Kafka Connect.
 
-pub mod base64;
 pub mod bytes;
 pub mod header;
 pub mod json;
@@ -10,6 +9,7 @@ pub mod string;
 pub mod text;
 
 pub use bytes::ByteArrayPlugin;
+pub use connect_api::base64;
 pub use header::SimpleHeaderConverter;
 pub use json::JsonPlugin;
 pub use number::FixedPlugin;

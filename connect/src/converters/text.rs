@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::logical_text::{self, Dates};
-use crate::api::{Schema, SchemaAndValue, Value};
+use crate::api::{Schema, SchemaAndValue, Value, number_text};
 
 /// Appends a value's text. Bytes are appended as they are, so the result need not be UTF-8.
 pub fn append(out: &mut Vec<u8>, value: &SchemaAndValue, dates: Dates) {
@@ -34,13 +34,8 @@ fn write(out: &mut String, schema: Option<&Schema>, value: &Value, dates: Dates)
         Value::Int16(number) => write!(out, "{number}"),
         Value::Int32(number) => write!(out, "{number}"),
         Value::Int64(number) => write!(out, "{number}"),
-        Value::Float32(number) => {
-            let texts = (number.to_string(), format!("{number:E}"));
-            write!(out, "{}", float(f64::from(*number), texts))
-        }
-        Value::Float64(number) => {
-            write!(out, "{}", float(*number, (number.to_string(), format!("{number:E}"))))
-        }
+        Value::Float32(number) => write!(out, "{}", number_text::float32(*number)),
+        Value::Float64(number) => write!(out, "{}", number_text::float64(*number)),
         Value::Boolean(value) => write!(out, "{value}"),
         Value::String(text) => write!(out, "{text}"),
         Value::Bytes(bytes) => write!(out, "{}", String::from_utf8_lossy(bytes)),
@@ -84,25 +79,6 @@ fn separated<T>(out: &mut String, items: &[T], between: &str, each: impl Fn(&mut
             out.push_str(between);
         }
         each(out, item);
-    }
-}
-
-/// `Double.toString`: plain from 0.001 up to 10 million, else with an exponent; always with a fraction.
-/// `plain` and `scientific` are the shortest texts that read back as the same number of its width.
-fn float(number: f64, (plain, scientific): (String, String)) -> String {
-    let magnitude = number.abs();
-    if number.is_nan() {
-        return "NaN".to_owned();
-    }
-    if number.is_infinite() {
-        return if number > 0.0 { "Infinity" } else { "-Infinity" }.to_owned();
-    }
-    if magnitude == 0.0 || (1e-3..1e7).contains(&magnitude) {
-        return if plain.contains('.') { plain } else { format!("{plain}.0") };
-    }
-    match scientific.split_once('E') {
-        Some((mantissa, exponent)) if !mantissa.contains('.') => format!("{mantissa}.0E{exponent}"),
-        _ => scientific,
     }
 }
 

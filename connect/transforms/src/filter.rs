@@ -1,0 +1,25 @@
+//! `Filter`: drops every record that it is given. A predicate chooses them.
+
+use connect_api::config::{ConfigDef, Parsed};
+use connect_api::{ConnectRecord, DataError, Transformation};
+
+use crate::plugin::Configured;
+
+#[derive(Debug)]
+pub(crate) struct Filter;
+
+impl Configured for Filter {
+    fn def() -> ConfigDef {
+        ConfigDef::new()
+    }
+
+    fn new(_: &Parsed) -> Result<Filter, DataError> {
+        Ok(Filter)
+    }
+}
+
+impl Transformation for Filter {
+    fn apply(&self, _: ConnectRecord, _: Option<i64>) -> Result<Option<ConnectRecord>, DataError> {
+        Ok(None)
+    }
+}

@@ -1,0 +1,38 @@
+//! `HoistField`: the whole key or value becomes the one field of a struct or map.
+
+use connect_api::config::{ConfigDef, Parsed};
+use connect_api::{DataError, Schema, SchemaAndValue, SchemaBuilder, Value};
+
+use crate::cache::Cache;
+use crate::maps::Map;
+use crate::plugin::Configured;
+use crate::side::{Change, Rest};
+use crate::{keys, structs};
+
+const FIELD: &str = "field";
+
+#[derive(Debug)]
+pub(crate) struct HoistField {
+    field: String,
+    schemas: Cache<Schema, Schema>,
+}
+
+impl Configured for HoistField {
+    fn def() -> ConfigDef {
+        ConfigDef::new().define(keys::text(FIELD, "The name of the field."))
+    }
+
+    fn new(config: &Parsed) -> Result<HoistField, DataError> {
+        Ok(HoistField { field: keys::get(config, FIELD).to_owned(), schemas: Cache::default() })
+    }
+}
+
+impl Change for HoistField {
+    fn change(&self, data: SchemaAndValue, _: &mut Rest) -> Result<SchemaAndValue, DataError> {
+        let Some(inner) = data.schema else {
+            return Ok(Map(vec![(Value::string(&self.field), data.value)]).finish());
+        };
+        let outer = || Ok(SchemaBuilder::structure().field(&self.field, inner.clone()).build());
+        structs::make(&*self.schemas.get(&inner, outer)?, vec![data.value])
+    }
+}

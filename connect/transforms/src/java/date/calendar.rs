@@ -1,0 +1,55 @@
+//! Days since 1970-01-01 and their dates. As in Java, the calendar is the Julian before 15 October 1582.
+//!
+//! The sums count years from March, so that a leap day is the last day of its year. The year 0 is 1 BC.
+
+const FIRST_GREGORIAN_DAY: i64 = -141_427;
+
+/// Days from 1 March of the year 0 to 1970-01-01, in each calendar.
+const GREGORIAN_EPOCH: i64 = 719_468;
+const JULIAN_EPOCH: i64 = 719_470;
+
+const DAYS_PER_4_YEARS: i64 = 1461;
+const DAYS_PER_400_YEARS: i64 = 146_097;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Date {
+    pub year: i64,
+    pub month: i64,
+    pub day: i64,
+}
+
+impl Date {
+    pub(super) fn of(days: i64) -> Date {
+        let (centuries, days) = if days < FIRST_GREGORIAN_DAY {
+            (0, days + JULIAN_EPOCH)
+        } else {
+            let quarters = 4 * (days + GREGORIAN_EPOCH) + 3;
+            (quarters / DAYS_PER_400_YEARS, quarters % DAYS_PER_400_YEARS / 4)
+        };
+        let year = 100 * centuries + (4 * days + 3).div_euclid(DAYS_PER_4_YEARS);
+        let day = (4 * days + 3).rem_euclid(DAYS_PER_4_YEARS) / 4;
+        let month = (5 * day + 2) / 153;
+        let day = day - (153 * month + 2) / 5 + 1;
+        Date { year: year + month / 10, month: (month + 2) % 12 + 1, day }
+    }
+
+    /// A month or a day beyond its range counts on into the next year or month.
+    pub(super) fn days(self) -> i64 {
+        let months = self.year * 12 + self.month - 3;
+        let (year, month) = (months.div_euclid(12), months.rem_euclid(12));
+        let julian = (year * DAYS_PER_4_YEARS).div_euclid(4) + (153 * month + 2) / 5 + self.day - 1;
+        match julian - year.div_euclid(100) + year.div_euclid(400) - GREGORIAN_EPOCH {
+            gregorian @ FIRST_GREGORIAN_DAY.. => gregorian,
+            _ => julian - JULIAN_EPOCH,
+        }
+    }
+
+    pub(super) fn new_year(self) -> Date {
+        Date { month: 1, day: 1, ..self }
+    }
+}
+
+/// 0 for Sunday.
+pub(super) fn weekday(days: i64) -> i64 {
+    (days + 4).rem_euclid(7)
+}

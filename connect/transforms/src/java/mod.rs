@@ -1,0 +1,8 @@
+//! What configurations say in the languages of Java's library.
+
+pub(crate) mod date;
+pub(crate) mod number;
+pub(crate) mod regex;
+
+pub(crate) use date::DateFormat;
+pub use regex::{PatternError, Regex, TooManySteps};

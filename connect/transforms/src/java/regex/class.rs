@@ -1,0 +1,64 @@
+//! Sets of characters.
+
+/// As in Java without its flags for Unicode, only ASCII has letters, digits and case.
+#[derive(Clone, Debug)]
+pub(super) enum Class {
+    Range { first: char, last: char, ignores_case: bool },
+    Named(fn(char) -> bool),
+    Not(Box<Class>),
+    AnyOf(Vec<Class>),
+    AllOf(Vec<Class>),
+}
+
+impl Class {
+    pub(super) fn has(&self, c: char) -> bool {
+        match self {
+            Class::Range { first, last, ignores_case } => {
+                let has = |c| (*first..=*last).contains(&c);
+                has(c)
+                    || *ignores_case && (has(c.to_ascii_lowercase()) || has(c.to_ascii_uppercase()))
+            }
+            Class::Named(has) => has(c),
+            Class::Not(class) => !class.has(c),
+            Class::AnyOf(classes) => classes.iter().any(|class| class.has(c)),
+            Class::AllOf(classes) => classes.iter().all(|class| class.has(c)),
+        }
+    }
+
+    pub(super) fn negated_if(self, negated: bool) -> Class {
+        if negated { Class::Not(Box::new(self)) } else { self }
+    }
+
+    /// The class of `\p{name}`.
+    pub(super) fn named(name: &str, ignores_case: bool) -> Option<Class> {
+        Some(Class::Named(match name {
+            "Lower" | "Upper" if ignores_case => |c| c.is_ascii_alphabetic(),
+            "Lower" => |c| c.is_ascii_lowercase(),
+            "Upper" => |c| c.is_ascii_uppercase(),
+            "ASCII" => |c| c.is_ascii(),
+            "Alpha" => |c| c.is_ascii_alphabetic(),
+            "Digit" => |c| c.is_ascii_digit(),
+            "Alnum" => |c| c.is_ascii_alphanumeric(),
+            "Punct" => |c| c.is_ascii_punctuation(),
+            "Graph" => |c| c.is_ascii_graphic(),
+            "Print" => |c| c.is_ascii_graphic() || c == ' ',
+            "Blank" => |c| c == ' ' || c == '\t',
+            "Cntrl" => |c| c.is_ascii_control(),
+            "XDigit" => |c| c.is_ascii_hexdigit(),
+            "Space" => is_space,
+            _ => return None,
+        }))
+    }
+}
+
+pub(super) fn is_space(c: char) -> bool {
+    matches!(c, ' ' | '\t'..='\r')
+}
+
+pub(super) fn is_word(c: char) -> bool {
+    c.is_ascii_alphanumeric() || c == '_'
+}
+
+pub(super) fn ends_line(c: char) -> bool {
+    matches!(c, '\n' | '\r' | '\u{85}' | '\u{2028}' | '\u{2029}')
+}

@@ -1,0 +1,142 @@
+//! Reads what stands for characters in a pattern: escapes, and classes in brackets.
+
+use super::class::{Class, is_space, is_word};
+use super::parse::{Node, Parsed, Parser};
+use super::program::Anchor;
+
+/// What an escape or a place in brackets stands for.
+enum Item {
+    Char(char),
+    Class(Class),
+}
+
+/// The characters of a pattern, with those between `\Q` and `\E` escaped one by one.
+pub(super) fn unquote(pattern: &str) -> Vec<char> {
+    let (mut out, mut is_quoted) = (Vec::new(), false);
+    let mut chars = pattern.chars().peekable();
+    while let Some(c) = chars.next() {
+        match c {
+            '\\' if chars.next_if_eq(if is_quoted { &'E' } else { &'Q' }).is_some() => {
+                is_quoted = !is_quoted;
+            }
+            _ if is_quoted => out.extend(format!("\\x{{{:x}}}", u32::from(c)).chars()),
+            '\\' => out.extend(std::iter::once(c).chain(chars.next())),
+            _ => out.push(c),
+        }
+    }
+    out
+}
+
+impl Parser {
+    pub(super) fn range(&self, first: char, last: char) -> Class {
+        Class::Range { first, last, ignores_case: self.flags.ignores_case }
+    }
+
+    /// What follows a backslash outside brackets.
+    pub(super) fn escape(&mut self) -> Parsed<Node> {
+        let ignores_case = self.flags.ignores_case;
+        Ok(match self.next()? {
+            'A' | 'G' => Node::Anchor(Anchor::Start),
+            'z' => Node::Anchor(Anchor::End),
+            'Z' => Node::Anchor(Anchor::LastLineEnd),
+            'b' => Node::Anchor(Anchor::Boundary(true)),
+            'B' => Node::Anchor(Anchor::Boundary(false)),
+            'k' if self.eat("<") => {
+                let name = Some(self.until('>')?);
+                let group = self.groups.iter().position(|known| *known == name);
+                let group = group.ok_or_else(|| self.wrong("no group before has this name"))?;
+                Node::Backreference { group, ignores_case }
+            }
+            digit @ '1'..='9' => {
+                let mut group = digit as usize - '0' as usize;
+                while let Some(longer) = self.longer_group(group) {
+                    (group, self.at) = (longer, self.at + 1);
+                }
+                Node::Backreference { group, ignores_case }
+            }
+            c => match self.escaped(c)? {
+                Item::Char(c) => Node::one(self.range(c, c)),
+                Item::Class(class) => Node::one(class),
+            },
+        })
+    }
+
+    /// A further digit belongs to a group's number if there is such a group.
+    fn longer_group(&self, group: usize) -> Option<usize> {
+        let longer = group * 10 + self.peek(0)?.to_digit(10)? as usize;
+        (longer < self.groups.len()).then_some(longer)
+    }
+
+    fn escaped(&mut self, c: char) -> Parsed<Item> {
+        let class = |class: Class| Item::Class(class.negated_if(c.is_ascii_uppercase()));
+        Ok(match c {
+            'd' | 'D' => class(Class::Named(|c| c.is_ascii_digit())),
+            's' | 'S' => class(Class::Named(is_space)),
+            'w' | 'W' => class(Class::Named(is_word)),
+            'p' | 'P' => {
+                let name = if self.eat("{") { self.until('}')? } else { String::new() };
+                let named = Class::named(&name, self.flags.ignores_case);
+                class(named.ok_or_else(|| self.unsupported("other named classes than POSIX's"))?)
+            }
+            't' => Item::Char('\t'),
+            'n' => Item::Char('\n'),
+            'r' => Item::Char('\r'),
+            'f' => Item::Char('\u{c}'),
+            'x' | 'u' => Item::Char(self.hexadecimal(c)?),
+            _ if c.is_ascii_alphanumeric() => return Err(self.unsupported("this escape")),
+            _ => Item::Char(c),
+        })
+    }
+
+    fn hexadecimal(&mut self, escape: char) -> Parsed<char> {
+        let digits = match escape {
+            'x' if self.eat("{") => self.until('}')?,
+            'x' => (0..2).map(|_| self.next()).collect::<Parsed<_>>()?,
+            _ => (0..4).map(|_| self.next()).collect::<Parsed<_>>()?,
+        };
+        let code = u32::from_str_radix(&digits, 16).ok().filter(|_| !digits.starts_with('+'));
+        code.and_then(char::from_u32).ok_or_else(|| self.wrong("this is no code of a character"))
+    }
+
+    /// What follows `[`.
+    pub(super) fn class(&mut self) -> Parsed<Class> {
+        let is_negated = self.eat("^");
+        let (mut all, mut any) = (Vec::new(), Vec::new());
+        // A bracket that comes first is a character.
+        while (all.is_empty() && any.is_empty()) || !self.eat("]") {
+            if self.eat("&&") {
+                all.push(std::mem::take(&mut any));
+            } else if self.eat("[") {
+                any.push(self.nested(Parser::class)?);
+            } else {
+                any.push(self.member()?);
+            }
+        }
+        all.push(any);
+        if all.iter().any(Vec::is_empty) {
+            return Err(self.unsupported("&& with nothing on one side"));
+        }
+        Ok(Class::AllOf(all.into_iter().map(Class::AnyOf).collect()).negated_if(is_negated))
+    }
+
+    fn member(&mut self) -> Parsed<Class> {
+        let first = match self.item()? {
+            Item::Class(class) => return Ok(class),
+            Item::Char(first) => first,
+        };
+        if matches!(self.peek(1), Some('[' | ']')) || !self.eat("-") {
+            return Ok(self.range(first, first));
+        }
+        match self.item()? {
+            Item::Char(last) if first <= last => Ok(self.range(first, last)),
+            _ => Err(self.wrong("a range does not end at a later character")),
+        }
+    }
+
+    fn item(&mut self) -> Parsed<Item> {
+        match self.next()? {
+            '\\' => self.next().and_then(|c| self.escaped(c)),
+            c => Ok(Item::Char(c)),
+        }
+    }
+}

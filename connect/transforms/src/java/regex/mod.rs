@@ -1,0 +1,94 @@
+//! Java's regular expressions, for short texts such as the names of topics.
+//!
+//! People's configurations use look-around, possessive quantifiers and Java's own escapes, which an engine without backtracking
+//! does not have. This one backtracks as Java's does, within a limit.
+//!
+//! * `parse`, `escape`, `class`: from a pattern to a tree, and the sets of characters in it.
+//! * `program`, `run`: from the tree to instructions, and what carries them out.
+//! * `replacement`: what takes the place of a match.
+
+mod class;
+mod escape;
+mod parse;
+mod program;
+mod replacement;
+mod run;
+#[cfg(test)]
+mod tests;
+
+use connect_api::DataError;
+
+use self::program::Program;
+pub(crate) use self::replacement::Replacement;
+use self::run::{MAX_STEPS, Run};
+
+/// Why a pattern or a replacement is refused.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum PatternError {
+    #[error("the regular expression is wrong at character {at}: {why}")]
+    Syntax { at: usize, why: &'static str },
+    #[error("this worker's regular expressions do not have {what} (at character {at})")]
+    Unsupported { at: usize, what: &'static str },
+    #[error("the regular expression is too long, nested too deep, or repeats too often")]
+    TooLarge,
+    #[error("{0}")]
+    Replacement(&'static str),
+}
+
+/// A match was given up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "the regular expression needs more than {MAX_STEPS} steps; avoid repeats in repeats, as in (a+)+"
+)]
+pub struct TooManySteps;
+
+impl From<TooManySteps> for DataError {
+    fn from(error: TooManySteps) -> DataError {
+        DataError::new(error.to_string())
+    }
+}
+
+/// A pattern of `java.util.regex.Pattern`.
+#[derive(Clone, Debug)]
+pub struct Regex {
+    program: Program,
+    /// The name of each group that has one; the group 0 is the whole match.
+    groups: Vec<Option<String>>,
+}
+
+impl Regex {
+    /// # Errors
+    /// When Java would refuse the pattern, or it has what this engine does not.
+    pub fn new(pattern: &str) -> Result<Regex, PatternError> {
+        let (tree, groups) = parse::parse(pattern)?;
+        Ok(Regex { program: Program::new(&tree, groups.len())?, groups })
+    }
+
+    /// Whether the whole text matches.
+    ///
+    /// # Errors
+    /// When that takes too long to tell.
+    pub fn matches(&self, text: &str) -> Result<bool, TooManySteps> {
+        let text: Vec<char> = text.chars().collect();
+        Ok(Run::new(&self.program, &text).match_at(0, 0, Some(text.len()))?.is_some())
+    }
+
+    /// The text with its first match replaced.
+    pub(crate) fn replace_first(
+        &self,
+        text: &str,
+        by: &Replacement,
+    ) -> Result<String, TooManySteps> {
+        let text: Vec<char> = text.chars().collect();
+        let mut run = Run::new(&self.program, &text);
+        for start in 0..=text.len() {
+            if let Some(end) = run.match_at(0, start, None)? {
+                let mut out = String::from_iter(&text[..start]);
+                by.append(&mut out, |group| run.group(group).unwrap_or_default());
+                out.extend(&text[end..]);
+                return Ok(out);
+            }
+        }
+        Ok(String::from_iter(&text))
+    }
+}

@@ -1,0 +1,201 @@
+//! Reads the structure of a pattern: alternatives, groups and repeats.
+
+use std::sync::Arc;
+
+use super::PatternError;
+use super::class::{Class, ends_line};
+use super::program::{Anchor, Inner};
+
+const MAX_PATTERN_BYTES: usize = 16 * 1024;
+/// Most groups and classes in each other: each takes frames of the stack.
+const MAX_DEPTH: usize = 50;
+
+#[derive(Debug)]
+pub(super) enum Node {
+    One(Arc<Class>),
+    Anchor(Anchor),
+    Backreference { group: usize, ignores_case: bool },
+    Sequence(Vec<Node>),
+    Either(Vec<Node>),
+    Group(usize, Box<Node>),
+    Inner(Inner, Box<Node>),
+    Repeat { node: Box<Node>, min: usize, max: Option<usize>, is_lazy: bool },
+}
+
+impl Node {
+    pub(super) fn one(class: Class) -> Node {
+        Node::One(Arc::new(class))
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Flags {
+    pub ignores_case: bool,
+    dot_is_all: bool,
+}
+
+pub(super) struct Parser {
+    chars: Vec<char>,
+    pub at: usize,
+    depth: usize,
+    pub flags: Flags,
+    pub groups: Vec<Option<String>>,
+}
+
+pub(super) type Parsed<T> = Result<T, PatternError>;
+
+/// The tree of a pattern, and the names of its groups.
+pub(super) fn parse(pattern: &str) -> Parsed<(Node, Vec<Option<String>>)> {
+    if pattern.len() > MAX_PATTERN_BYTES {
+        return Err(PatternError::TooLarge);
+    }
+    let chars = super::escape::unquote(pattern);
+    let mut parser = Parser { chars, at: 0, depth: 0, flags: Flags::default(), groups: vec![None] };
+    let tree = parser.either()?;
+    if parser.peek(0).is_some() {
+        return Err(parser.wrong("no group is open here"));
+    }
+    Ok((Node::Group(0, Box::new(tree)), parser.groups))
+}
+
+impl Parser {
+    pub(super) fn peek(&self, ahead: usize) -> Option<char> {
+        self.chars.get(self.at + ahead).copied()
+    }
+
+    pub(super) fn next(&mut self) -> Parsed<char> {
+        let c = self.peek(0).ok_or_else(|| self.wrong("it ends before something is closed"))?;
+        self.at += 1;
+        Ok(c)
+    }
+
+    /// Passes over an ASCII text, if it comes next.
+    pub(super) fn eat(&mut self, text: &str) -> bool {
+        let comes = text.chars().enumerate().all(|(ahead, c)| self.peek(ahead) == Some(c));
+        self.at += if comes { text.len() } else { 0 };
+        comes
+    }
+
+    /// The text up to `end`, which is passed over.
+    pub(super) fn until(&mut self, end: char) -> Parsed<String> {
+        std::iter::repeat_with(|| self.next()).take_while(|c| *c != Ok(end)).collect()
+    }
+
+    pub(super) fn wrong(&self, why: &'static str) -> PatternError {
+        PatternError::Syntax { at: self.at, why }
+    }
+
+    pub(super) fn unsupported(&self, what: &'static str) -> PatternError {
+        PatternError::Unsupported { at: self.at, what }
+    }
+
+    pub(super) fn nested<T>(&mut self, read: fn(&mut Parser) -> Parsed<T>) -> Parsed<T> {
+        self.depth += 1;
+        let inner = if self.depth > MAX_DEPTH { Err(PatternError::TooLarge) } else { read(self) };
+        self.depth -= 1;
+        inner
+    }
+
+    fn either(&mut self) -> Parsed<Node> {
+        let mut branches = Vec::new();
+        loop {
+            let mut sequence = Vec::new();
+            while self.peek(0).is_some_and(|c| c != '|' && c != ')') {
+                if let Some(atom) = self.atom()? {
+                    sequence.push(self.repeat(atom)?);
+                }
+            }
+            branches.push(Node::Sequence(sequence));
+            if !self.eat("|") {
+                return Ok(Node::Either(branches));
+            }
+        }
+    }
+
+    /// None for what only sets flags.
+    fn atom(&mut self) -> Parsed<Option<Node>> {
+        Ok(Some(match self.next()? {
+            '(' => return self.nested(Parser::group),
+            '[' => Node::one(self.nested(Parser::class)?),
+            '\\' => self.escape()?,
+            '.' if self.flags.dot_is_all => Node::one(Class::Named(|_| true)),
+            '.' => Node::one(Class::Named(|c| !ends_line(c))),
+            '^' => Node::Anchor(Anchor::Start),
+            '$' => Node::Anchor(Anchor::LastLineEnd),
+            '*' | '+' | '?' | '{' => return Err(self.wrong("there is nothing to repeat")),
+            c => Node::one(self.range(c, c)),
+        }))
+    }
+
+    fn group(&mut self) -> Parsed<Option<Node>> {
+        let outer = self.flags;
+        let inner = Inner::OPENINGS.into_iter().find(|(opening, _)| self.eat(opening));
+        let node = if let Some((_, inner)) = inner {
+            Node::Inner(inner, Box::new(self.either()?))
+        } else if self.peek(0) != Some('?') || self.peek(1) == Some('<') {
+            let name = if self.eat("?<") { Some(self.group_name()?) } else { None };
+            self.groups.push(name);
+            Node::Group(self.groups.len() - 1, Box::new(self.either()?))
+        } else if self.read_flags()? == ':' {
+            self.either()?
+        } else {
+            return Ok(None);
+        };
+        self.flags = outer;
+        if self.eat(")") { Ok(Some(node)) } else { Err(self.wrong("a group is not closed")) }
+    }
+
+    fn group_name(&mut self) -> Parsed<String> {
+        let name = self.until('>')?;
+        let is_name = name.starts_with(|c: char| c.is_ascii_alphabetic())
+            && name.chars().all(|c| c.is_ascii_alphanumeric());
+        if !is_name || self.groups.iter().flatten().any(|known| *known == name) {
+            return Err(self.wrong("a group needs a name of its own, of letters and digits"));
+        }
+        Ok(name)
+    }
+
+    /// Reads `?i-s`; returns the character that ends it.
+    fn read_flags(&mut self) -> Parsed<char> {
+        let mut on = self.eat("?");
+        loop {
+            match self.next()? {
+                'i' => self.flags.ignores_case = on,
+                's' => self.flags.dot_is_all = on,
+                '-' if on => on = false,
+                end @ (':' | ')') => return Ok(end),
+                'c' | 'd' | 'm' | 'u' | 'x' | 'U' => {
+                    return Err(self.unsupported("other flags than i and s"));
+                }
+                _ => return Err(self.wrong("there is no such flag")),
+            }
+        }
+    }
+
+    fn repeat(&mut self, node: Node) -> Parsed<Node> {
+        let (min, max) = match () {
+            () if self.eat("*") => (0, None),
+            () if self.eat("+") => (1, None),
+            () if self.eat("?") => (0, Some(1)),
+            () if self.eat("{") => {
+                let bounds = bounds(&self.until('}')?);
+                bounds.ok_or_else(|| self.wrong("expected a count such as {2}, {2,} or {2,5}"))?
+            }
+            () => return Ok(node),
+        };
+        let is_lazy = self.eat("?");
+        let repeat = Node::Repeat { node: Box::new(node), min, max, is_lazy };
+        let is_possessive = !is_lazy && self.eat("+");
+        Ok(if is_possessive { Node::Inner(Inner::Atomic, Box::new(repeat)) } else { repeat })
+    }
+}
+
+fn bounds(text: &str) -> Option<(usize, Option<usize>)> {
+    let number = |text: &str| text.parse::<usize>().ok().filter(|_| !text.starts_with('+'));
+    match text.split_once(',').unwrap_or((text, text)) {
+        (min, "") => Some((number(min)?, None)),
+        (min, max) => Some((number(min)?, number(max)?))
+            .filter(|(min, max)| min <= max)
+            .map(|(min, max)| (min, Some(max))),
+    }
+}

@@ -1,0 +1,141 @@
+//! Carries out a program on a text, and backtracks where it fails.
+
+use super::TooManySteps;
+use super::class::{ends_line, is_word};
+use super::program::{Anchor, Inner, Program, Step};
+
+/// Most steps for one text. It bounds the memory too: a step notes at most two things.
+pub(super) const MAX_STEPS: u32 = 1_000_000;
+
+pub(super) struct Run<'a> {
+    program: &'a Program,
+    text: &'a [char],
+    slots: Vec<Option<usize>>,
+    /// What the slots held before each change.
+    changes: Vec<(usize, Option<usize>)>,
+    steps: u32,
+}
+
+/// The step and the place in the text at which to go on.
+type Next = (usize, usize);
+
+impl<'a> Run<'a> {
+    pub(super) fn new(program: &'a Program, text: &'a [char]) -> Run<'a> {
+        Run { program, text, slots: vec![None; program.slots], changes: Vec::new(), steps: 0 }
+    }
+
+    /// What a group has matched.
+    pub(super) fn group(&self, group: usize) -> Option<&'a [char]> {
+        if group >= self.program.groups {
+            return None;
+        }
+        self.text.get(self.slots[2 * group]?..self.slots[2 * group + 1]?)
+    }
+
+    /// Matches from `step` and the place `at`, up to the place `end` if one is given. Returns where the match ends; without one the
+    /// slots are as before.
+    pub(super) fn match_at(
+        &mut self,
+        step: usize,
+        at: usize,
+        end: Option<usize>,
+    ) -> Result<Option<usize>, TooManySteps> {
+        let before = self.changes.len();
+        let mut untried = vec![((step, at), before)];
+        while let Some((start, changes)) = untried.pop() {
+            self.undo(changes);
+            let mut next = Some(start);
+            while let Some((step, at)) = next {
+                self.steps += 1;
+                if self.steps > MAX_STEPS {
+                    return Err(TooManySteps);
+                }
+                next = match self.program.steps[step] {
+                    Step::Done if end.is_none_or(|end| end == at) => return Ok(Some(at)),
+                    Step::Fork { first, second } => {
+                        untried.push(((second, at), self.changes.len()));
+                        Some((first, at))
+                    }
+                    Step::Inner { inner, after } => {
+                        self.inner(inner, step + 1, at)?.map(|at| (after, at))
+                    }
+                    _ => self.simple(step, at),
+                };
+            }
+        }
+        self.undo(before);
+        Ok(None)
+    }
+
+    /// A step that has one way to go on, or none.
+    fn simple(&mut self, step: usize, at: usize) -> Option<Next> {
+        let length = match self.program.steps[step] {
+            Step::One(ref class) => class.has(*self.text.get(at)?).then_some(1)?,
+            Step::Anchor(anchor) => self.is_at(anchor, at).then_some(0)?,
+            Step::Backreference { group, ignores_case } => {
+                let group = self.group(group)?;
+                let same =
+                    |(a, b): (&char, &char)| a == b || ignores_case && a.eq_ignore_ascii_case(b);
+                let here = self.text.get(at..at + group.len())?;
+                group.iter().zip(here).all(same).then_some(group.len())?
+            }
+            Step::Jump(to) => return Some((to, at)),
+            Step::Again { slot, to } if self.slots[slot] != Some(at) => return Some((to, at)),
+            Step::Again { .. } => 0,
+            Step::Mark(slot) => {
+                self.set(slot, Some(at));
+                0
+            }
+            Step::Capture { group, slot } => {
+                self.set(2 * group, self.slots[slot]);
+                self.set(2 * group + 1, Some(at));
+                0
+            }
+            Step::Fork { .. } | Step::Inner { .. } | Step::Done => return None,
+        };
+        Some((step + 1, at + length))
+    }
+
+    /// The place at which to go on after a part that is matched by itself.
+    fn inner(
+        &mut self,
+        inner: Inner,
+        step: usize,
+        at: usize,
+    ) -> Result<Option<usize>, TooManySteps> {
+        let (found, wanted) = match inner {
+            Inner::Atomic => return self.match_at(step, at, None),
+            Inner::Ahead(wanted) => (self.match_at(step, at, None)?, wanted),
+            Inner::Behind(wanted) => {
+                let mut tries = (0..=at).rev().map(|start| self.match_at(step, start, Some(at)));
+                (tries.find_map(Result::transpose).transpose()?, wanted)
+            }
+        };
+        Ok((found.is_some() == wanted).then_some(at))
+    }
+
+    fn is_at(&self, anchor: Anchor, at: usize) -> bool {
+        let (before, after) = self.text.split_at(at);
+        match (anchor, after) {
+            (Anchor::Start, _) => before.is_empty(),
+            (Anchor::End | Anchor::LastLineEnd, []) | (Anchor::LastLineEnd, ['\r', '\n']) => true,
+            (Anchor::LastLineEnd, ['\n']) => before.last() != Some(&'\r'),
+            (Anchor::LastLineEnd, [last]) => ends_line(*last),
+            (Anchor::End | Anchor::LastLineEnd, _) => false,
+            (Anchor::Boundary(wanted), _) => {
+                let in_word = |c: Option<&char>| c.is_some_and(|c| is_word(*c));
+                (in_word(before.last()) != in_word(after.first())) == wanted
+            }
+        }
+    }
+
+    fn set(&mut self, slot: usize, place: Option<usize>) {
+        self.changes.push((slot, std::mem::replace(&mut self.slots[slot], place)));
+    }
+
+    fn undo(&mut self, keep: usize) {
+        for (slot, place) in self.changes.drain(keep..).rev() {
+            self.slots[slot] = place;
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! Paths of nested fields (KIP-821): `address.city`, and `` `a.b`.c `` where a name holds a dot.
+
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("a name begins with a backtick and has none at its end")]
+pub(crate) struct OpenBacktick;
+
+/// The names along a path, from the outermost. There is at least one.
+pub(crate) fn steps(path: &str) -> Result<Vec<String>, OpenBacktick> {
+    let mut steps = Vec::new();
+    let mut rest = Some(path);
+    while let Some(text) = rest {
+        let (step, after) = match (text.strip_prefix('`'), text.split_once('.')) {
+            (Some(quoted), _) => unquote(quoted)?,
+            (None, Some((step, after))) => (step.to_owned(), Some(after)),
+            (None, None) => (text.to_owned(), None),
+        };
+        steps.push(step);
+        rest = after;
+    }
+    Ok(steps)
+}
+
+/// A name up to the backtick that a dot follows or that ends the path, and what comes after that dot. A backslash before such a
+/// backtick makes it a part of the name.
+fn unquote(mut text: &str) -> Result<(String, Option<&str>), OpenBacktick> {
+    let mut name = String::new();
+    while let Some((part, after)) = text.split_once("`.") {
+        match part.strip_suffix('\\') {
+            Some(part) => name = name + part + "`.",
+            None => return Ok((name + part, Some(after))),
+        }
+        text = after;
+    }
+    let last = text.strip_suffix('`').filter(|last| !last.ends_with('\\'));
+    Ok((name + last.ok_or(OpenBacktick)?, None))
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn backticks_keep_dots_in_a_name() {
+        assert_eq!(steps("a.b").unwrap(), ["a", "b"]);
+        assert_eq!(steps("`a.b`.c`d.").unwrap(), ["a.b", "c`d", ""]);
+        assert_eq!(steps("a.`b.c"), Err(OpenBacktick));
+    }
+
+    proptest! {
+        #![proptest_config(crate::tests::seeded())]
+
+        #[test]
+        fn quoted_names_read_back(names in prop::collection::vec("[aé.`]{0,5}", 1..4)) {
+            let quote = |name: &String| format!("`{}`", name.replace("`.", "\\`."));
+            let path = names.iter().map(quote).collect::<Vec<_>>().join(".");
+            prop_assert_eq!(steps(&path), Ok(names));
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! The transformations and predicates as plugins.
+
+use std::marker::PhantomData;
+use std::sync::Arc;
+
+use connect_api::config::{Config, ConfigDef, Parsed};
+use connect_api::{
+    DataError, Plugin, Predicate, PredicatePlugin, Transformation, TransformationPlugin,
+};
+
+use crate::predicates::{HasHeaderKey, RecordIsTombstone, TopicNameMatches};
+use crate::side::{Change, OnSide, Side};
+
+/// Something that is made of a configuration.
+pub(crate) trait Configured: Sized + Send + Sync + 'static {
+    fn def() -> ConfigDef;
+
+    /// Each key of `config` is right by itself.
+    fn new(config: &Parsed) -> Result<Self, DataError>;
+}
+
+fn configure<T: Configured>(config: &Config) -> Result<T, DataError> {
+    let (parsed, problems) = T::def().parse(config);
+    match problems.into_iter().next() {
+        Some(problem) => Err(DataError::new(problem.message)),
+        None => T::new(&parsed),
+    }
+}
+
+/// The plugin of what looks at whole records.
+struct Whole<T>(PhantomData<T>);
+
+impl<T: Configured + Transformation> TransformationPlugin for Whole<T> {
+    fn config_def(&self) -> ConfigDef {
+        T::def()
+    }
+
+    fn make(&self, config: &Config) -> Result<Box<dyn Transformation>, DataError> {
+        Ok(Box::new(configure::<T>(config)?))
+    }
+}
+
+impl<T: Configured + Predicate> PredicatePlugin for Whole<T> {
+    fn config_def(&self) -> ConfigDef {
+        T::def()
+    }
+
+    fn make(&self, config: &Config) -> Result<Box<dyn Predicate>, DataError> {
+        Ok(Box::new(configure::<T>(config)?))
+    }
+}
+
+/// The plugin of what changes keys, or values.
+struct Sided<T>(Side, PhantomData<T>);
+
+impl<T: Configured + Change> TransformationPlugin for Sided<T> {
+    fn config_def(&self) -> ConfigDef {
+        T::def()
+    }
+
+    fn make(&self, config: &Config) -> Result<Box<dyn Transformation>, DataError> {
+        Ok(Box::new(OnSide { side: self.0, change: configure::<T>(config)? }))
+    }
+}
+
+macro_rules! class {
+    ($($part:expr),+) => { concat!("org.apache.kafka.connect.transforms.", $($part),+) };
+}
+
+macro_rules! sided {
+    ($($module:ident::$name:ident),+ $(,)?) => {[$(
+        Plugin::Transformation(
+            class!(stringify!($name), "$Key"),
+            Arc::new(Sided::<crate::$module::$name>(Side::Key, PhantomData)),
+        ),
+        Plugin::Transformation(
+            class!(stringify!($name), "$Value"),
+            Arc::new(Sided::<crate::$module::$name>(Side::Value, PhantomData)),
+        ),
+    )+]};
+}
+
+macro_rules! whole {
+    ($($module:ident::$name:ident),+ $(,)?) => {[$(
+        Plugin::Transformation(
+            class!(stringify!($name)),
+            Arc::new(Whole::<crate::$module::$name>(PhantomData)),
+        ),
+    )+]};
+}
+
+macro_rules! predicates {
+    ($($name:ident),+) => {[$(
+        Plugin::Predicate(
+            class!("predicates.", stringify!($name)),
+            Arc::new(Whole::<$name>(PhantomData)),
+        ),
+    )+]};
+}
+
+/// All transformations and predicates.
+pub fn plugins() -> Vec<Plugin> {
+    let sided = sided![
+        cast::Cast,
+        extract_field::ExtractField,
+        flatten::Flatten,
+        header_from::HeaderFrom,
+        hoist_field::HoistField,
+        insert_field::InsertField,
+        mask_field::MaskField,
+        replace_field::ReplaceField,
+        set_schema_metadata::SetSchemaMetadata,
+        timestamp_converter::TimestampConverter,
+    ];
+    let whole = whole![
+        drop_headers::DropHeaders,
+        filter::Filter,
+        insert_header::InsertHeader,
+        regex_router::RegexRouter,
+        timestamp_router::TimestampRouter,
+        value_to_key::ValueToKey,
+    ];
+    let predicates = predicates![HasHeaderKey, RecordIsTombstone, TopicNameMatches];
+    sided.into_iter().chain(whole).chain(predicates).collect()
+}

@@ -1,0 +1,97 @@
+//! `ReplaceField`: leaves fields out, and renames others.
+
+use std::collections::{HashMap, HashSet};
+
+use connect_api::config::{ConfigDef, ConfigKey, ConfigType, Importance, Parsed, Validator};
+use connect_api::{DataError, Schema, SchemaAndValue, Value};
+
+use crate::cache::Cache;
+use crate::keys;
+use crate::maps::{self, Map};
+use crate::plugin::Configured;
+use crate::side::{Change, Rest};
+use crate::structs::{self, Nulls, Selection};
+
+const EXCLUDE: &str = "exclude";
+const INCLUDE: &str = "include";
+const RENAMES: &str = "renames";
+
+#[derive(Debug)]
+pub(crate) struct ReplaceField {
+    exclude: HashSet<String>,
+    include: HashSet<String>,
+    renames: HashMap<String, String>,
+    nulls: Nulls,
+    selections: Cache<Schema, Selection>,
+}
+
+fn renames(text: &str) -> Result<HashMap<String, String>, String> {
+    let pair = |item: &str| match item.split(':').map(str::trim).collect::<Vec<_>>()[..] {
+        [old, new] if !new.is_empty() => Ok((old.to_owned(), new.to_owned())),
+        _ => Err(format!("expected old:new, found {item:?}")),
+    };
+    text.split_terminator(',').map(pair).collect()
+}
+
+impl Configured for ReplaceField {
+    fn def() -> ConfigDef {
+        let list = |name, doc| {
+            ConfigKey::with_default(name, ConfigType::List, "").doc(Importance::Medium, doc)
+        };
+        let check = Validator::Custom(|text| renames(text).map(drop));
+        ConfigDef::new()
+            .define(list(EXCLUDE, "The fields to leave out, also when they are in 'include'."))
+            .define(list(INCLUDE, "The fields to keep. Empty: all."))
+            .define(list(RENAMES, "Fields and their new names, as old:new,old:new.").check(check))
+            .define(Nulls::key())
+    }
+
+    fn new(config: &Parsed) -> Result<ReplaceField, DataError> {
+        let pairs = config.list(RENAMES).join(",");
+        Ok(ReplaceField {
+            exclude: config.list(EXCLUDE).iter().cloned().collect(),
+            include: config.list(INCLUDE).iter().cloned().collect(),
+            renames: renames(&pairs).map_err(|e| keys::invalid(RENAMES, e))?,
+            nulls: Nulls::of(config),
+            selections: Cache::default(),
+        })
+    }
+}
+
+impl Change for ReplaceField {
+    fn change(&self, data: SchemaAndValue, _: &mut Rest) -> Result<SchemaAndValue, DataError> {
+        if data.value.is_null() {
+            return Ok(data);
+        }
+        if data.schema.is_none() {
+            return Ok(self.of_map(Map::require(data.value)?).finish());
+        }
+        let value = structs::require(data.value)?;
+        let name = |name: &str| {
+            let renamed = self.renames.get(name).map_or(name, String::as_str);
+            self.keeps(name).then(|| renamed.to_owned())
+        };
+        let selection =
+            self.selections.get(value.schema(), || Selection::new(value.schema(), name));
+        selection?.of(self.nulls.values(value))
+    }
+}
+
+impl ReplaceField {
+    fn keeps(&self, name: &str) -> bool {
+        !self.exclude.contains(name) && (self.include.is_empty() || self.include.contains(name))
+    }
+
+    fn of_map(&self, mut map: Map) -> Map {
+        map.0.retain(|(key, _)| maps::name(key).map_or(self.include.is_empty(), |n| self.keeps(n)));
+        if self.renames.is_empty() {
+            return map;
+        }
+        for (key, _) in &mut map.0 {
+            if let Some(new) = maps::name(key).and_then(|name| self.renames.get(name)) {
+                *key = Value::string(new);
+            }
+        }
+        map.without_repeats()
+    }
+}

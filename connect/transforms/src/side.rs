@@ -1,0 +1,50 @@
+//! Transformations that come twice: `$Key` changes the keys of records, `$Value` their values.
+
+use connect_api::{ConnectRecord, DataError, SchemaAndValue, Transformation};
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Side {
+    Key,
+    Value,
+}
+
+impl Side {
+    fn of(self, record: &mut ConnectRecord) -> &mut SchemaAndValue {
+        match self {
+            Side::Key => &mut record.key,
+            Side::Value => &mut record.value,
+        }
+    }
+}
+
+/// The record that a key or value was taken out of.
+pub(crate) struct Rest {
+    pub record: ConnectRecord,
+    /// Where the record of a sink is in Kafka.
+    pub offset: Option<i64>,
+}
+
+/// Changes a key or a value.
+pub(crate) trait Change: Send + Sync + std::fmt::Debug {
+    fn change(&self, data: SchemaAndValue, rest: &mut Rest) -> Result<SchemaAndValue, DataError>;
+}
+
+#[derive(Debug)]
+pub(crate) struct OnSide<C> {
+    pub side: Side,
+    pub change: C,
+}
+
+impl<C: Change> Transformation for OnSide<C> {
+    fn apply(
+        &self,
+        mut record: ConnectRecord,
+        offset: Option<i64>,
+    ) -> Result<Option<ConnectRecord>, DataError> {
+        let data = std::mem::take(self.side.of(&mut record));
+        let mut rest = Rest { record, offset };
+        let changed = self.change.change(data, &mut rest)?;
+        *self.side.of(&mut rest.record) = changed;
+        Ok(Some(rest.record))
+    }
+}

@@ -1,0 +1,134 @@
+//! Our transformations and predicates beside Kafka's own classes, on random records and configurations from a fixed seed.
+//!
+//! One JVM runs `Originals.java`: a line of JSON in for each case, and a line out. Both sides must refuse the same configurations and
+//! the same records, and make the same of all others. What differs on purpose (docs/transformations.md) is not generated.
+
+mod configs;
+mod json;
+mod patterns;
+mod records;
+
+use std::collections::BTreeMap;
+use std::io::{Seek, Write};
+use std::process::{Command, Stdio};
+
+use connect_api::config::Config;
+use connect_api::{ConnectRecord, DataError, Plugin};
+use fastrand::Rng;
+use serde_json::{Value as Json, json};
+
+const CASES_PER_CLASS: usize = 40;
+const RECORDS_PER_CASE: usize = 6;
+
+struct Case {
+    plugin: Plugin,
+    config: Config,
+    /// Each with its offset, if it is a sink's.
+    records: Vec<(ConnectRecord, Option<i64>)>,
+}
+
+impl Case {
+    fn json(&self) -> Json {
+        let records =
+            self.records.iter().map(|(record, offset)| json!([json::record(record), offset]));
+        json!({ "class": self.plugin.class(), "config": self.config, "records": Json::from_iter(records) })
+    }
+
+    /// `"refused"`, or for each record `"error"`, null, a record, or a predicate's answer.
+    fn ours(&self) -> Json {
+        let each = |apply: &dyn Fn(&ConnectRecord, Option<i64>) -> Result<Json, DataError>| {
+            let results = self.records.iter().map(|(record, offset)| apply(record, *offset));
+            Json::from_iter(results.map(|result| result.unwrap_or_else(|_| json!("error"))))
+        };
+        let results = match &self.plugin {
+            Plugin::Transformation(_, plugin) => plugin.make(&self.config).map(|made| {
+                each(&|record, offset| {
+                    Ok(json!(made.apply(record.clone(), offset)?.as_ref().map(json::record)))
+                })
+            }),
+            Plugin::Predicate(_, plugin) => plugin
+                .make(&self.config)
+                .map(|made| each(&|record, _| made.test(record).map(Json::from))),
+            other => panic!("{other:?}"),
+        };
+        results.unwrap_or_else(|_| json!("refused"))
+    }
+}
+
+/// What Kafka's classes make of the cases.
+fn originals(cases: &[Case]) -> Vec<Json> {
+    let classpath = std::env::var("KAFKA_CLASSPATH")
+        .expect("KAFKA_CLASSPATH must name Kafka's jars, with connect-transforms");
+    let mut input = tempfile::tempfile().unwrap();
+    for case in cases {
+        input.write_all(format!("{}\n", case.json()).as_bytes()).unwrap();
+    }
+    input.rewind().unwrap();
+    let output = Command::new("java")
+        .args([
+            "-Duser.timezone=UTC",
+            "-Duser.language=en",
+            "-Duser.country=US",
+            "-XX:TieredStopAtLevel=1",
+        ])
+        .args([
+            "-cp",
+            &classpath,
+            concat!(env!("CARGO_MANIFEST_DIR"), "/tests/peers/Originals.java"),
+        ])
+        .stdin(input)
+        .stderr(Stdio::inherit())
+        .output()
+        .expect("a JDK must be installed, with `java` on the PATH");
+    assert!(output.status.success(), "Originals.java failed");
+    let lines = std::str::from_utf8(&output.stdout).unwrap().lines();
+    let answers = lines.filter_map(|line| line.strip_prefix("answer "));
+    answers.map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
+#[test]
+fn every_class_does_what_kafkas_does() {
+    let seed = std::env::var("SEED").map_or(1, |seed| seed.parse().unwrap());
+    let mut rng = Rng::with_seed(seed);
+    let mut cases = Vec::new();
+    for plugin in connect_transforms::plugins() {
+        for _ in 0..CASES_PER_CLASS * configs::weight(plugin.class()) {
+            let (config, records) = configs::case(&mut rng, plugin.class(), RECORDS_PER_CASE);
+            cases.push(Case { plugin: plugin.clone(), config, records });
+        }
+    }
+    let originals = originals(&cases);
+    assert_eq!(originals.len(), cases.len());
+
+    let mut worked: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut differences: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for (case, mut kafkas) in cases.iter().zip(originals) {
+        let (class, mut ours) = (case.plugin.class(), case.ours());
+        json::sort_maps(&mut ours);
+        json::sort_maps(&mut kafkas);
+        let results = ours.as_array().into_iter().flatten();
+        *worked.entry(class).or_default() += results.filter(|result| **result != "error").count();
+        if ours != kafkas {
+            let at = (0..RECORDS_PER_CASE).find(|at| ours[at] != kafkas[at]).unwrap_or(0);
+            let of = |all: &Json| all.get(at).unwrap_or(all).to_string();
+            let (config, record) = (&case.config, &case.json()["records"][at]);
+            let told = format!(
+                "{config:?}\n  in     {record}\n  ours   {}\n  Kafka  {}",
+                of(&ours),
+                of(&kafkas)
+            );
+            differences.entry(class).or_default().push(told);
+        }
+    }
+    for (class, told) in &mut differences {
+        told.sort_by_key(String::len);
+        eprintln!(
+            "{class} differs in {} cases, such as {}",
+            told.len(),
+            told[..told.len().min(3)].join("\n")
+        );
+    }
+    assert!(differences.is_empty(), "with SEED={seed}");
+    // Two sides that refuse everything would agree too.
+    assert!(worked.values().all(|records| *records >= CASES_PER_CLASS / 4), "{worked:?}");
+}
