@@ -7,6 +7,7 @@
 //! * [`config`]: the keys of workers and connectors, their validation, their JSON; secrets.
 //! * [`converters`]: String, Json, ByteArray and the fixed-width ones.
 //! * [`connectors`]: the file connectors.
+//! * `transforms`: the transformations that a connector names; `providers`: the values that it refers to.
 //! * [`plugins`]: which of these a worker has, by Kafka's names.
 //! * [`herder`]: which connectors and tasks there are: a state machine, and what carries out its commands.
 //! * [`runtime`]: runs one task.
@@ -22,6 +23,7 @@
 //! * A source's offset is committed only after every record up to it is acknowledged (or given up by the error handler).
 //! * A sink's offset is committed only after the task has flushed everything up to it, and its dead letters are written.
 //! * What the worker runs follows from what it has read in its topics: a killed worker resumes from them.
+//! * What a config provider gives is in no configuration that is stored or shown, and in no message.
 //! * No record and no plugin ends the worker: the task becomes FAILED and says why.
 
 pub mod config;
@@ -34,9 +36,11 @@ pub mod loggers;
 mod membership;
 mod metrics;
 pub mod plugins;
+mod providers;
 pub mod rest;
 pub mod runtime;
 mod start;
+mod transforms;
 pub mod worker;
 
 pub use connect_api as api;

@@ -8,8 +8,9 @@ use std::sync::Arc;
 
 use crate::api::{
     ConfigProviderPlugin, Connector, Converter, ConverterPlugin, DataError, HeaderConverter,
-    Plugin, PredicatePlugin, Role, SinkConnector, SourceConnector, TransformationPlugin,
+    Plugin, PredicatePlugin, Role, SinkConnector, SourceConnector, TransformationPlugin, Uses,
 };
+use crate::config::connector::CONNECTOR_CLASS;
 use crate::config::{Config, ConfigDef};
 use crate::connectors::file::{
     FileStreamSinkConnector, FileStreamSourceConnector, FinishedFileSourceConnector,
@@ -19,6 +20,8 @@ use crate::converters::string::StringConverter;
 use crate::converters::{
     ByteArrayPlugin, FixedPlugin, JsonPlugin, SimpleHeaderConverter, StringPlugin,
 };
+use crate::providers::has_reference;
+use crate::transforms::Chain;
 
 /// What REST lists as the version of every plugin that comes with the worker.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -104,6 +107,8 @@ pub struct Plugins {
     transformations: BTreeMap<&'static str, Arc<dyn TransformationPlugin>>,
     predicates: BTreeMap<&'static str, Arc<dyn PredicatePlugin>>,
     providers: BTreeMap<&'static str, Arc<dyn ConfigProviderPlugin>>,
+    /// Classes that another build has, each with the feature that adds it.
+    missing: BTreeMap<&'static str, &'static str>,
 }
 
 impl std::fmt::Debug for Plugins {
@@ -155,6 +160,8 @@ impl Plugins {
         ] {
             plugins.add_converter(class, plugin);
         }
+        plugins.add(connect_transforms::plugins());
+        plugins.add(crate::providers::plugins());
         plugins
     }
 
@@ -191,6 +198,39 @@ impl Plugins {
                 other => tracing::error!("this worker cannot use the plugin {other:?}"),
             }
         }
+    }
+
+    /// Says that this build lacks a class which the cargo feature `feature` of the binary adds. Who names it is told so.
+    pub fn add_missing(&mut self, class: &'static str, feature: &'static str) {
+        self.missing.insert(class, feature);
+    }
+
+    /// How to get a class that this build lacks.
+    pub(crate) fn how_to_get(&self, name: &str) -> Option<String> {
+        let kinds = [PluginKind::Source, PluginKind::Converter];
+        let is_named = |class: &str| kinds.iter().any(|kind| answers_to(class, *kind, name));
+        let (class, feature) = self.missing.iter().find(|(class, _)| is_named(class))?;
+        Some(format!(
+            "This build does not have {class}. Add it with `cargo build --release -p vltava --features {feature}`, \
+             or use the image."
+        ))
+    }
+
+    /// The sentence about a class that is not there.
+    pub(crate) fn not_found(&self, name: &str) -> String {
+        self.how_to_get(name).unwrap_or_else(|| format!("Class {name} could not be found."))
+    }
+
+    /// What a connector of this configuration reads and writes, as far as that can be told before it runs. Topics have the names that
+    /// its transformations give them.
+    pub fn uses(&self, config: &Config) -> Uses {
+        let class = config.get(CONNECTOR_CLASS).map_or("", |class| class.trim());
+        let Some((_, connector)) = self.connector(class) else { return Uses::default() };
+        let uses = connector.connector().uses(config);
+        let chain = Chain::make(self, config).ok();
+        let known = uses.topics_written.into_iter().filter(|topic| !has_reference(topic));
+        let topics_written = known.filter_map(|topic| chain.as_ref()?.route(topic)).collect();
+        Uses { topics_written, ..uses }
     }
 
     /// A transformation by its class name.
@@ -254,7 +294,8 @@ impl Plugins {
         role: Role,
         config: &Config,
     ) -> Result<Arc<dyn Converter>, DataError> {
-        let plugin = self.converter_plugin(name).ok_or_else(|| not_found(name))?;
+        let plugin =
+            self.converter_plugin(name).ok_or_else(|| DataError::new(self.not_found(name)))?;
         let (_, problems) = plugin.config_def().parse(config);
         if let Some(problem) = problems.into_iter().next() {
             return Err(DataError::new(problem.message));
@@ -280,7 +321,7 @@ impl Plugins {
             Some(STRING_CONVERTER) => Arc::new(StringConverter),
             Some(JSON_CONVERTER) => Arc::new(JsonPlugin::converter(config)?),
             Some(BYTE_ARRAY_CONVERTER) => Arc::new(ByteArrayConverter),
-            _ => return Err(not_found(name)),
+            _ => return Err(DataError::new(self.not_found(name))),
         })
     }
 
@@ -310,10 +351,6 @@ fn by_class<'a, T>(
 ) -> Option<(&'static str, &'a T)> {
     let is_named = |class: &str| class == name || class.rsplit('.').next() == Some(name);
     plugins.iter().find(|(class, _)| is_named(class)).map(|(class, plugin)| (*class, plugin))
-}
-
-fn not_found(name: &str) -> DataError {
-    DataError::new(format!("Class {name} could not be found."))
 }
 
 fn answers_to(class: &str, kind: PluginKind, name: &str) -> bool {
@@ -356,6 +393,26 @@ mod tests {
             }
             assert!(plugins.config_def(info.class).is_some(), "{}", info.class);
         }
+    }
+
+    #[test]
+    fn a_source_writes_the_topic_that_its_transformations_name() {
+        let written = |more: &[(&str, &str)]| {
+            let source = [("connector.class", "FileStreamSource"), ("topic", " lines ")];
+            let config = source.iter().chain(more).map(|(k, v)| ((*k).to_owned(), (*v).to_owned()));
+            Plugins::builtin().uses(&config.collect()).topics_written
+        };
+        assert_eq!(written(&[]), ["lines"]);
+        let by_regex = [
+            ("transforms", "a"),
+            ("transforms.a.type", "RegexRouter"),
+            ("transforms.a.regex", ".*"),
+            ("transforms.a.replacement", "raw-$0"),
+        ];
+        assert_eq!(written(&by_regex), ["raw-lines"]);
+        assert!(
+            written(&[("transforms", "a"), ("transforms.a.type", "TimestampRouter")]).is_empty()
+        );
     }
 
     #[test]

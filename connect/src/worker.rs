@@ -2,17 +2,18 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use client::ClientConfig;
 use tokio::net::TcpListener;
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use crate::config::{Config, ConfigProblem, WorkerSettings};
 use crate::herder::service::Phase;
-use crate::herder::{FilesDir, Herder};
+use crate::herder::{FilesDir, Herder, MAX_LIVE_CHECKS};
 use crate::life::Life;
 use crate::plugins::Plugins;
 use crate::rest::{self, Guard};
@@ -108,8 +109,8 @@ impl Worker {
     /// # Errors
     /// As [`Worker::start`].
     pub async fn start_idle(config: WorkerConfig) -> Result<WorkerHandle, StartError> {
-        let settings =
-            WorkerSettings::new(config.properties.clone()).map_err(StartError::Properties)?;
+        let settings = WorkerSettings::with_providers(&config.plugins, config.properties.clone())
+            .map_err(StartError::Properties)?;
         let client_config = ClientConfig::new(&config.bootstrap).with_client_id("connect");
         client_config.validate()?;
         let address = config.rest_listen;
@@ -126,9 +127,11 @@ impl Worker {
             plugins: config.plugins.clone(),
             settings: settings.clone(),
             files: None,
+            checks_live: false,
+            live_checks: Arc::new(Semaphore::new(MAX_LIVE_CHECKS)),
         };
         let confined = (!settings.files_outside).then(|| FilesDir::new(&config.files_dir));
-        let app = rest::router(Herder { files: confined, ..herder.clone() });
+        let app = rest::router(Herder { files: confined, checks_live: true, ..herder.clone() });
         let app = Guard::new(rest_addr, config.advertised_url.as_deref(), &settings).protect(app);
         let (stop, may_run) = (CancellationToken::new(), CancellationToken::new());
         rest::serve_admin(&herder, config.advertised_url.as_deref(), &stop).await;

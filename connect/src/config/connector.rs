@@ -16,6 +16,7 @@ pub const ERRORS_RETRY_DELAY_MAX_MS: &str = "errors.retry.delay.max.ms";
 pub const ERRORS_LOG_ENABLE: &str = "errors.log.enable";
 pub const ERRORS_LOG_INCLUDE_MESSAGES: &str = "errors.log.include.messages";
 pub const TOPICS: &str = "topics";
+pub const TOPICS_REGEX: &str = "topics.regex";
 pub const DLQ_TOPIC: &str = "errors.deadletterqueue.topic.name";
 pub const DLQ_REPLICATION_FACTOR: &str = "errors.deadletterqueue.topic.replication.factor";
 pub const DLQ_CONTEXT_HEADERS: &str = "errors.deadletterqueue.context.headers.enable";
@@ -90,21 +91,16 @@ pub fn source_def() -> ConfigDef {
 pub fn sink_def() -> ConfigDef {
     common_def()
         .define(
-            ConfigKey::required(TOPICS, ConfigType::List)
+            ConfigKey::with_default(TOPICS, ConfigType::List, "")
                 .doc(Importance::High, "Topics to read, separated by commas.")
-                .check(Validator::NonEmpty)
                 .show(COMMON, 4, Width::Long, "Topics"),
         )
         .define(
-            ConfigKey::optional("topics.regex", ConfigType::String)
+            ConfigKey::with_default(TOPICS_REGEX, ConfigType::String, "")
                 .doc(
                     Importance::High,
-                    "A regular expression of topics to read. This worker does not have it yet.",
+                    "A regular expression of Java's: the topics whose whole name matches it are read. In the place of 'topics'.",
                 )
-                .check(Validator::Custom(|_| {
-                    Err("this worker cannot subscribe by pattern; list the topics in 'topics'"
-                        .to_owned())
-                }))
                 .show(COMMON, 4, Width::Long, "Topics regex"),
         )
         .define(
@@ -137,7 +133,7 @@ pub fn sink_def() -> ConfigDef {
 }
 
 fn common_def() -> ConfigDef {
-    identity_def().extend(not_yet_def()).extend(errors_def())
+    identity_def().extend(transforms_def()).extend(errors_def())
 }
 
 fn identity_def() -> ConfigDef {
@@ -181,32 +177,23 @@ fn identity_def() -> ConfigDef {
         .define(converter(HEADER_CONVERTER, 7, "Header converter class"))
 }
 
-/// Keys of Kafka's that this worker knows and does not have: a value other than the empty one is refused.
-fn not_yet_def() -> ConfigDef {
-    fn none(_: &str) -> Result<(), String> {
-        Err("this worker has no transformations and predicates yet; remove the key".to_owned())
-    }
-    fn empty_or(text: &str) -> Result<(), String> {
-        if text.is_empty() { Ok(()) } else { none(text) }
-    }
+fn transforms_def() -> ConfigDef {
     ConfigDef::new()
         .define(
             ConfigKey::with_default(TRANSFORMS, ConfigType::List, "")
                 .doc(Importance::Low, "Aliases for the transformations to be applied to records.")
-                .check(Validator::Custom(empty_or))
                 .show(TRANSFORMS_GROUP, 1, Width::Long, "Transforms"),
         )
         .define(
             ConfigKey::with_default(PREDICATES, ConfigType::List, "")
                 .doc(Importance::Low, "Aliases for the predicates used by transformations.")
-                .check(Validator::Custom(empty_or))
                 .show(PREDICATES_GROUP, 1, Width::Long, "Predicates"),
         )
         .define(
             ConfigKey::with_default("config.action.reload", ConfigType::String, "restart")
                 .doc(
                     Importance::Low,
-                    "What to do when a value of an external configuration provider changes.",
+                    "Without effect: the values of config providers do not expire, and are read at each start.",
                 )
                 .check(Validator::OneOf(&["none", "restart"]))
                 .show(COMMON, 8, Width::Medium, "Reload Action"),
@@ -293,7 +280,7 @@ mod tests {
     fn a_minimal_source_and_sink_are_fine() {
         let base = [(NAME, "a"), (CONNECTOR_CLASS, "FileStreamSource")];
         assert!(problems(&source_def(), &base).is_empty());
-        assert_eq!(problems(&sink_def(), &base), [TOPICS]);
+        assert!(problems(&sink_def(), &base).is_empty());
     }
 
     #[test]
@@ -301,11 +288,10 @@ mod tests {
         let base = [
             (NAME, "a\nb"),
             (CONNECTOR_CLASS, "X"),
-            (TRANSFORMS, "cast"),
             ("topic.creation.groups", "compacted"),
             ("exactly.once.support", "required"),
         ];
-        let refused = [NAME, TRANSFORMS, "topic.creation.groups", "exactly.once.support"];
+        let refused = [NAME, "topic.creation.groups", "exactly.once.support"];
         assert_eq!(problems(&source_def(), &base), refused);
     }
 }

@@ -88,6 +88,16 @@ impl ConfigInfos {
     ) -> ConfigInfos {
         let (parsed, mut problems) = def.parse(config);
         problems.extend(extra(&parsed));
+        ConfigInfos::with_problems(name, def, config, problems)
+    }
+
+    /// The keys of `def` with their values in `config`, and these problems.
+    pub(crate) fn with_problems(
+        name: &str,
+        def: &ConfigDef,
+        config: &Config,
+        problems: Vec<ConfigProblem>,
+    ) -> ConfigInfos {
         let configs: Vec<ConfigInfo> = def
             .keys()
             .iter()
@@ -126,6 +136,7 @@ fn shown(key: &ConfigKey, config: &Config) -> ConfigValueInfo {
     let value = config.get(&key.name).cloned().or_else(|| key.default.clone().flatten());
     let hide = value
         .as_ref()
+        .filter(|value| !client::secret::is_reference(value))
         .is_some_and(|value| key.type_ == ConfigType::Password || secret::is_in_value(value));
     ConfigValueInfo {
         name: key.name.clone(),

@@ -2,6 +2,7 @@
 
 pub mod connector;
 pub mod info;
+pub mod properties;
 pub mod secret;
 pub mod worker;
 

@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use super::def::{ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 use super::{Config, ConfigProblem, Parsed};
+use crate::plugins::Plugins;
+use crate::providers::{PROVIDERS, Providers, Resolved};
 
 const OFFSET_FLUSH_INTERVAL_MS: &str = "offset.flush.interval.ms";
 const GRACEFUL_TIMEOUT_MS: &str = "task.shutdown.graceful.timeout.ms";
@@ -12,6 +14,7 @@ const TOPIC_TRACKING: &str = "topic.tracking.enable";
 const TOPIC_RESET: &str = "topic.tracking.allow.reset";
 
 const FILES_OUTSIDE: &str = "files.outside.allowed";
+const VALIDATION_TIMEOUT_MS: &str = "connector.validation.timeout.ms";
 const ADMIN_LISTENERS: &str = "admin.listeners";
 const ALLOW_ORIGIN: &str = "access.control.allow.origin";
 const ALLOW_METHODS: &str = "access.control.allow.methods";
@@ -66,6 +69,10 @@ pub fn worker_def() -> ConfigDef {
             Importance::Low,
             "Whether a request may make the worker forget them.",
         ))
+        .define(ConfigKey::with_default(PROVIDERS, ConfigType::List, "").doc(
+            Importance::Low,
+            "Names of config providers. Each has a class in config.providers.NAME.class.",
+        ))
         .extend(rest_def())
 }
 
@@ -76,6 +83,14 @@ fn rest_def() -> ConfigDef {
             Importance::Medium,
             "Whether connectors that are made over REST may name files outside the worker's folder for files.",
         ))
+        .define(
+            ConfigKey::with_default(VALIDATION_TIMEOUT_MS, ConfigType::Int, "30000")
+                .doc(
+                    Importance::Low,
+                    "How long a connector may take to check a configuration against its system, in milliseconds.",
+                )
+                .check(Validator::at_least(1)),
+        )
         .define(ConfigKey::optional(ADMIN_LISTENERS, ConfigType::List).doc(
             Importance::Low,
             "Where /admin/loggers is served, for example http://127.0.0.1:8084. Without this key it is part of the REST API; \
@@ -108,6 +123,8 @@ pub struct WorkerSettings {
     /// Origins whose web pages may use the REST API, and the methods that they may use.
     pub allowed_origins: Vec<String>,
     pub allowed_methods: Vec<String>,
+    validation_timeout: Duration,
+    providers: Providers,
     parsed: Parsed,
 }
 
@@ -135,9 +152,30 @@ impl WorkerSettings {
             admin_listeners: listeners,
             allowed_origins: parsed.list(ALLOW_ORIGIN).to_vec(),
             allowed_methods: parsed.list(ALLOW_METHODS).to_vec(),
+            validation_timeout: millis(VALIDATION_TIMEOUT_MS),
+            providers: Providers::default(),
             properties,
             parsed,
         })
+    }
+
+    /// As [`WorkerSettings::new`], with the config providers that the properties name and may themselves refer to.
+    pub(crate) fn with_providers(
+        plugins: &Plugins,
+        properties: Config,
+    ) -> Result<WorkerSettings, Vec<ConfigProblem>> {
+        let (providers, Resolved { config, hidden }) = Providers::of_worker(plugins, properties)?;
+        let settings =
+            WorkerSettings::new(config).map_err(|problems| hidden.in_problems(problems))?;
+        Ok(WorkerSettings { providers, ..settings })
+    }
+
+    pub(crate) fn providers(&self) -> &Providers {
+        &self.providers
+    }
+
+    pub(crate) fn validation_timeout(&self) -> Duration {
+        self.validation_timeout
     }
 
     /// The class of a converter that the worker names or has by default.

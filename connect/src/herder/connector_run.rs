@@ -3,19 +3,25 @@
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::sync::{Notify, mpsc};
 use tokio_util::sync::CancellationToken;
 
+use super::config_record::ConfigRecord;
 use super::executor::{Message, Shared};
 use super::machine::{Epoch, Event};
-use crate::api::{ConnectError, ConnectorContext};
+use crate::api::{ConnectError, ConnectorContext, TaskRequest};
 use crate::config::Config;
 use crate::config::connector::{CONNECTOR_CLASS, TASKS_MAX};
 use crate::plugins::{AnyConnector, Plugins};
+use crate::providers::Resolved;
 
 /// The key under which Kafka keeps the task's class in its configuration.
 const TASK_CLASS: &str = "task.class";
+
+/// How long a connector or task that failed with an error that may pass is left alone.
+const RESTART_DELAY: Duration = Duration::from_secs(5);
 
 /// A running connector, for the executor.
 #[derive(Debug)]
@@ -36,62 +42,117 @@ pub fn run_connector(
 ) -> ConnectorHandle {
     let (stop, split) = (CancellationToken::new(), Arc::new(Notify::new()));
     let handle = ConnectorHandle { epoch, stop: stop.clone(), split: Arc::clone(&split) };
-    let name = name.to_owned();
+    let run = Run { shared, events, name: name.to_owned(), epoch, config, stop, split };
     tokio::spawn(async move {
-        let event = match live(&shared, &events, &name, epoch, config, &stop, &split).await {
+        let name = run.name.clone();
+        let event = match run.live().await {
             Ok(()) => Event::ConnectorStopped { name, epoch },
-            Err(error) => Event::ConnectorFailed { name, epoch, trace: error.to_string() },
+            Err(error) => {
+                if error.is_retriable() {
+                    let name = name.clone();
+                    let again =
+                        ConfigRecord::Restart { name, include_tasks: false, only_failed: true };
+                    restart_later(&run.events, Event::Config(again));
+                }
+                Event::ConnectorFailed { name, epoch, trace: error.to_string() }
+            }
         };
-        // Nobody listens any more only when the worker is gone.
-        let _ = events.send(Message::Event(event)).await;
+        run.tell(event).await;
     });
     handle
 }
 
-async fn live(
-    shared: &Shared,
-    events: &mpsc::Sender<Message>,
-    name: &str,
+/// Has something that failed started again, such as a connector whose database is not up yet.
+pub(crate) fn restart_later(events: &mpsc::Sender<Message>, restart: Event) {
+    let events = events.clone();
+    tokio::spawn(async move {
+        tokio::time::sleep(RESTART_DELAY).await;
+        // The worker may be gone.
+        let _ = events.send(Message::Event(restart)).await;
+    });
+}
+
+/// One run of a connector.
+struct Run {
+    shared: Arc<Shared>,
+    events: mpsc::Sender<Message>,
+    name: String,
     epoch: Epoch,
+    /// As it is stored, with its references.
     config: Arc<Config>,
-    stop: &CancellationToken,
-    split: &Notify,
-) -> Result<(), ConnectError> {
-    let mut connector = make(&shared.plugins, &config)?;
-    let context = ConnectorContext::new(name, &shared.files_dir);
-    let started = Arc::clone(&config);
-    connector =
-        on_thread(connector, move |connector| connector.connector_mut().start(context, &started))
-            .await?
-            .0;
-    let tell = |event| async { events.send(Message::Event(event)).await.is_ok() };
-    tell(Event::ConnectorRunning { name: name.to_owned(), epoch }).await;
-    loop {
-        let split_config = Arc::clone(&config);
-        let (back, configs) =
-            on_thread(connector, move |connector| task_configs(connector, &split_config)).await?;
-        connector = back;
-        tell(Event::TaskConfigs { name: name.to_owned(), epoch, configs }).await;
-        tokio::select! {
-            () = stop.cancelled() => break,
-            () = split.notified() => {}
-        }
+    stop: CancellationToken,
+    split: Arc<Notify>,
+}
+
+/// Requests that come while the work is being split count as one.
+#[derive(Debug)]
+struct Split(Arc<Notify>);
+
+impl TaskRequest for Split {
+    fn request(&self) {
+        self.0.notify_one();
     }
-    on_thread(connector, |connector| {
-        connector.connector_mut().stop();
-        Ok(())
-    })
-    .await
-    .map(|_| ())
+}
+
+impl Run {
+    async fn tell(&self, event: Event) {
+        // Nobody listens any more only when the worker is gone.
+        let _ = self.events.send(Message::Event(event)).await;
+    }
+
+    async fn live(&self) -> Result<(), ConnectError> {
+        let resolved =
+            Arc::new(self.shared.settings.providers().resolve_apart(&self.config).await?);
+        self.live_with(&resolved).await.map_err(|error| resolved.hidden.in_error(error))
+    }
+
+    async fn live_with(&self, resolved: &Arc<Resolved>) -> Result<(), ConnectError> {
+        let (name, epoch) = (&self.name, self.epoch);
+        let connector = make(&self.shared.plugins, &resolved.config)?;
+        let context = ConnectorContext::new(name, &self.shared.files_dir)
+            .with_task_request(Arc::new(Split(Arc::clone(&self.split))));
+        let given = Arc::clone(resolved);
+        let start = move |connector: &mut AnyConnector| {
+            connector.connector_mut().start(context, &given.config)
+        };
+        let (mut connector, ()) = on_thread(connector, start).await?;
+        self.tell(Event::ConnectorRunning { name: name.clone(), epoch }).await;
+        let ended = loop {
+            let given = Arc::clone(resolved);
+            let configs;
+            (connector, configs) =
+                on_thread(connector, move |connector| Ok(task_configs(connector, &given.config)))
+                    .await?;
+            let configs = match configs {
+                Ok(configs) => {
+                    configs.into_iter().map(|task| resolved.unresolve(&self.config, task)).collect()
+                }
+                Err(error) => break Err(error),
+            };
+            self.tell(Event::TaskConfigs { name: name.clone(), epoch, configs }).await;
+            tokio::select! {
+                biased;
+                () = self.stop.cancelled() => break Ok(()),
+                () = self.split.notified() => {}
+            }
+        };
+        let stopped = on_thread(connector, |connector| {
+            connector.connector_mut().stop();
+            Ok(())
+        });
+        ended.and(stopped.await.map(drop))
+    }
 }
 
 fn make(plugins: &Plugins, config: &Config) -> Result<AnyConnector, ConnectError> {
     let class = config.get(CONNECTOR_CLASS).map(String::as_str).unwrap_or_default();
     match plugins.connector(class) {
         Some((_, connector)) => Ok(connector),
-        None => {
-            Err(ConnectError::fatal(format!("this worker has no connector of the class {class:?}")))
-        }
+        None => Err(ConnectError::Fatal(
+            plugins
+                .how_to_get(class)
+                .unwrap_or_else(|| format!("this worker has no connector of the class {class:?}")),
+        )),
     }
 }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 use super::config_record::ConfigRecord;
+use super::config_state::ConnectorEntry;
 use super::error::HerderError;
 use super::executor::Message;
 use super::files::files;
@@ -66,8 +67,25 @@ impl Herder {
         initial: Option<TargetState>,
     ) -> Result<Put, HerderError> {
         let started = self.started()?;
+        self.ask_system(&started, name, config.clone(), mode).await?;
         let _one_at_a_time = started.writing.lock().await;
         self.put_alone(&started, name, config, mode, initial).await
+    }
+
+    /// Checks a new or changed configuration against its system. That may take long, so it comes before the lock on writing.
+    async fn ask_system(
+        &self,
+        started: &Started,
+        name: &str,
+        config: Config,
+        mode: PutMode,
+    ) -> Result<(), HerderError> {
+        let (config, old) = self.checked(started, name, config, mode)?;
+        if old.is_some_and(|old| *old.config == config) {
+            Ok(())
+        } else {
+            self.check_live(config).await
+        }
     }
 
     /// As [`Herder::put_config`], for a caller that holds the lock on writing.
@@ -75,10 +93,36 @@ impl Herder {
         &self,
         started: &Started,
         name: &str,
-        mut config: Config,
+        config: Config,
         mode: PutMode,
         initial: Option<TargetState>,
     ) -> Result<Put, HerderError> {
+        let (config, old) = self.checked(started, name, config, mode)?;
+        let changed = old.as_ref().is_none_or(|old| *old.config != config);
+        if changed {
+            for key in self.unknown_keys(&config) {
+                tracing::warn!(connector = name, key, "nothing reads this configuration key");
+            }
+            let mut records = Vec::new();
+            if let (None, Some(state)) = (&old, initial) {
+                let name = name.to_owned();
+                records.push(ConfigRecord::TargetState { name, state: Some(state) });
+            }
+            let config = Some(config);
+            records.push(ConfigRecord::Connector { name: name.to_owned(), config });
+            started.write(&records).await?;
+        }
+        Ok(Put { created: old.is_none(), changed, info: self.info(name)? })
+    }
+
+    /// A configuration as it is to be stored, and the connector as it is.
+    fn checked(
+        &self,
+        started: &Started,
+        name: &str,
+        mut config: Config,
+        mode: PutMode,
+    ) -> Result<(Config, Option<ConnectorEntry>), HerderError> {
         let old = started.machine.lock().config().get(name).cloned();
         if old.is_some() && mode == PutMode::Create {
             return Err(HerderError::Conflict(format!("Connector {name} already exists")));
@@ -97,21 +141,7 @@ impl Herder {
         if !problems.is_empty() {
             return Err(HerderError::InvalidConfig(problems));
         }
-        let changed = old.as_ref().is_none_or(|old| *old.config != config);
-        if changed {
-            for key in self.unknown_keys(&config) {
-                tracing::warn!(connector = name, key, "nothing reads this configuration key");
-            }
-            let mut records = Vec::new();
-            if let (None, Some(state)) = (&old, initial) {
-                let name = name.to_owned();
-                records.push(ConfigRecord::TargetState { name, state: Some(state) });
-            }
-            let config = Some(config);
-            records.push(ConfigRecord::Connector { name: name.to_owned(), config });
-            started.write(&records).await?;
-        }
-        Ok(Put { created: old.is_none(), changed, info: self.info(name)? })
+        Ok((config, old))
     }
 
     /// The problems of a configuration. Files that the connector has already may be anywhere.
@@ -133,15 +163,20 @@ impl Herder {
         patch: impl IntoIterator<Item = (String, Option<String>)>,
     ) -> Result<Put, HerderError> {
         let started = self.started()?;
+        let patch: Vec<_> = patch.into_iter().collect();
+        let patched = || -> Result<Config, HerderError> {
+            let mut config = (*self.entry(name)?.config).clone();
+            for (key, value) in patch.iter().cloned() {
+                match value {
+                    Some(value) => config.insert(key, value),
+                    None => config.remove(&key),
+                };
+            }
+            Ok(config)
+        };
+        self.ask_system(&started, name, patched()?, PutMode::CreateOrUpdate).await?;
         let _one_at_a_time = started.writing.lock().await;
-        let mut config = (*self.entry(name)?.config).clone();
-        for (key, value) in patch {
-            match value {
-                Some(value) => config.insert(key, value),
-                None => config.remove(&key),
-            };
-        }
-        self.put_alone(&started, name, config, PutMode::CreateOrUpdate, None).await
+        self.put_alone(&started, name, patched()?, PutMode::CreateOrUpdate, None).await
     }
 
     /// Removes a connector. Its offsets stay, as in Kafka.

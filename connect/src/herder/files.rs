@@ -20,6 +20,10 @@ impl FilesDir {
     }
 
     fn holds(&self, path: &str) -> bool {
+        // What a reference stands for may change after it was looked at.
+        if crate::providers::has_reference(path) {
+            return false;
+        }
         let path = Path::new(path);
         let leaves = path.components().any(|part| part == Component::ParentDir);
         !leaves && (path.is_relative() || self.0.iter().any(|dir| path.starts_with(dir)))
@@ -72,7 +76,7 @@ mod tests {
             let sibling = format!("{}2/a.txt", folder.display());
             assert!(!check(&sibling), "{sibling}");
         }
-        for outside in ["../a.txt", "a/../../b.txt", "/etc/passwd", " /etc/passwd"] {
+        for outside in ["../a.txt", "a/../../b.txt", "/etc/passwd", " /etc/passwd", "${env:FILE}"] {
             assert!(!check(outside), "{outside}");
         }
     }

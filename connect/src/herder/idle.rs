@@ -6,10 +6,10 @@ use super::error::HerderError;
 use super::info::Idle;
 use super::names::{TargetState, TaskId};
 use super::service::Herder;
-use super::validate::full_def;
-use crate::config::connector::TOPICS;
+use crate::config::connector::{TOPICS, sink_def};
 use crate::plugins::PluginKind;
 use crate::runtime::sink_task::group_id;
+use crate::runtime::subscription;
 
 impl Herder {
     /// Whether a connector is through with everything that there is. The answer is of this moment: records that come
@@ -66,21 +66,26 @@ impl Herder {
     async fn sink_idle(&self, name: &str) -> Result<Idle, HerderError> {
         let started = self.started()?;
         let entry = self.entry(name)?;
-        let topics: Vec<String> = {
-            let class = entry.config.get(crate::config::connector::CONNECTOR_CLASS);
-            match class.and_then(|class| self.plugins.connector(class)) {
-                Some((_, connector)) => {
-                    let def = full_def(connector.kind(), connector.connector());
-                    def.parse(&entry.config).0.list(TOPICS).to_vec()
-                }
-                None => Vec::new(),
-            }
+        let resolved = match self.settings.providers().resolve_apart(&entry.config).await {
+            Ok(resolved) => resolved,
+            Err(error) => return Ok(Idle::Busy(error.to_string())),
         };
+        let (parsed, _) = sink_def().parse(&resolved.config);
+        let topics = match subscription::pattern(&parsed) {
+            Ok(Some(pattern)) => pattern.topics(&started.shared.client).await?,
+            _ => parsed.list(TOPICS).to_vec(),
+        };
+        if topics.is_empty() {
+            return Ok(Idle::Idle);
+        }
         let admin = started.shared.client.admin();
         let mut asked = Vec::new();
         for topic in admin.describe_topics(&topics).await? {
             if topic.error.is_some() || topic.partitions.is_empty() {
-                return Ok(Idle::Busy(format!("the topic {} does not exist", topic.name)));
+                return Ok(Idle::Busy(format!(
+                    "the topic {} does not exist",
+                    resolved.hidden.in_message(&topic.name)
+                )));
             }
             for partition in &topic.partitions {
                 let partition = TopicPartition::new(topic.name.clone(), partition.id);

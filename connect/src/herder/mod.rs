@@ -10,7 +10,7 @@
 //! * [`config_record`], [`status_record`]: the formats of the config and the status topic.
 //! * [`executor`], [`connector_run`]: carry out what the machine commands.
 //! * [`service`]: requests that read; [`edits`], [`offsets`]: those that change something; [`idle`]: whether work is left.
-//! * [`validate`]: whether a configuration works; `files`: which files it may name.
+//! * [`validate`]: whether a configuration works; `live`: whether its system takes it; `files`: which files it may name.
 //!
 //! Invariant: a request changes nothing but the topics. What it wrote acts when it is read back, like everything that
 //! another worker wrote.
@@ -24,6 +24,7 @@ pub mod executor;
 mod files;
 pub mod idle;
 pub mod info;
+mod live;
 pub mod machine;
 pub mod names;
 pub mod offsets;
@@ -36,6 +37,7 @@ pub use edits::{Put, PutMode};
 pub use error::HerderError;
 pub(crate) use files::FilesDir;
 pub use info::{ConnectorInfo, ConnectorStatus, Idle, TaskInfo, TaskState};
+pub(crate) use live::MAX_LIVE_CHECKS;
 pub use names::{State, TargetState, TaskId};
 pub use offsets::ConnectorOffset;
 pub use service::Herder;

@@ -16,6 +16,7 @@ use super::service::{Herder, Started};
 use crate::api::{ConnectError, OffsetMap, TopicPartition};
 use crate::config::connector::CONNECTOR_CLASS;
 use crate::plugins::{AnyConnector, PluginKind};
+use crate::providers::Resolved;
 use crate::runtime::sink_task::group_id;
 
 /// `ConnectorOffset`.
@@ -70,8 +71,11 @@ impl Herder {
         let started = self.started()?;
         let _one_at_a_time = started.writing.lock().await;
         let config = self.stopped_config(name, &started).await?;
+        let resolved = self.settings.providers().resolve_apart(&config).await;
+        let Resolved { config, hidden } =
+            resolved.map_err(|e| HerderError::BadRequest(e.to_string()))?;
         let class = config.get(CONNECTOR_CLASS).map(String::as_str).unwrap_or_default();
-        let refused = |error: ConnectError| HerderError::BadRequest(error.to_string());
+        let refused = |error: ConnectError| HerderError::BadRequest(hidden.in_message(error));
         match self.plugins.connector(class) {
             Some((_, AnyConnector::Source(source))) => {
                 let offsets: Vec<_> =

@@ -53,6 +53,9 @@ pub struct Herder {
     pub(crate) settings: crate::config::WorkerSettings,
     /// Where the files of connectors must be that are made through this handle; none: anywhere.
     pub(crate) files: Option<FilesDir>,
+    /// Whether configurations that are written through this handle are checked against their systems first.
+    pub(crate) checks_live: bool,
+    pub(crate) live_checks: Arc<tokio::sync::Semaphore>,
 }
 
 impl Herder {

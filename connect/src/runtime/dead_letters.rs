@@ -5,7 +5,7 @@ use parking_lot::Mutex;
 use protocol::Str;
 
 use super::letter::{Header, context_headers, whole, without_record};
-use super::tolerance::Concerned;
+use super::tolerance::Incident;
 use crate::api::ConnectError;
 use crate::herder::names::TaskId;
 
@@ -52,9 +52,10 @@ impl DeadLetters {
     pub async fn send(
         &self,
         id: &TaskId,
-        concerned: Concerned<'_>,
+        concerned: impl Into<Incident<'_>>,
         error: &ConnectError,
     ) -> Result<(), ConnectError> {
+        let concerned = concerned.into();
         let Some((partition, offset, raw)) = concerned.consumed else { return Ok(()) };
         if self.pending.lock().len() >= MAX_PENDING {
             self.flush().await?;

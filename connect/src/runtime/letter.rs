@@ -5,7 +5,7 @@ use bytes::Bytes;
 use client::{ProduceError, ProducerRecord};
 use protocol::Str;
 
-use super::tolerance::Concerned;
+use super::tolerance::Incident;
 use crate::api::{ConnectError, RawRecord};
 use crate::herder::names::TaskId;
 
@@ -60,7 +60,7 @@ fn header(name: &str, value: String) -> Header {
 
 pub(super) fn context_headers(
     id: &TaskId,
-    concerned: Concerned<'_>,
+    concerned: Incident<'_>,
     error: &ConnectError,
 ) -> Vec<Header> {
     let mut headers = Vec::new();
@@ -73,7 +73,7 @@ pub(super) fn context_headers(
     let message = shorten(error.to_string());
     add("connector.name", id.connector.clone());
     add("task.id", id.task.to_string());
-    add("stage", concerned.stage.name().to_owned());
+    add("stage", concerned.stage.to_owned());
     add("class.name", concerned.class.to_owned());
     add("exception.class.name", error.java_class().to_owned());
     let trace = format!("{}: {message}", error.java_class());
@@ -93,7 +93,7 @@ fn shorten(mut message: String) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tolerance::Stage;
+    use super::super::tolerance::{Concerned, Stage};
     use super::*;
     use crate::api::{DataError, TopicPartition};
 
@@ -109,7 +109,7 @@ mod tests {
             timestamp_ms: None,
         };
         let error = ConnectError::from(DataError::new("too short"));
-        let headers = context_headers(&TaskId::new("sink", 0), concerned, &error);
+        let headers = context_headers(&TaskId::new("sink", 0), concerned.into(), &error);
         let find = |name: &str| {
             let key = format!("__connect.errors.{name}");
             let found = headers.iter().find(|(header, _)| *header == key.as_str())?;

@@ -6,6 +6,7 @@ use crate::herder::executor::Message;
 use crate::herder::machine::{Epoch, Event};
 use crate::herder::names::TaskId;
 use crate::herder::status_record::TopicUse;
+use crate::providers::Hidden;
 
 /// Reports of one run of a task.
 #[derive(Debug)]
@@ -41,6 +42,7 @@ impl Reporter {
     pub async fn note(&mut self, note: Option<String>) {
         if self.noted != note {
             self.noted.clone_from(&note);
+            let note = note.map(|note| Hidden::of_task().in_message(note));
             self.send(Event::TaskNote { id: self.id.clone(), epoch: self.epoch, note }).await;
         }
     }

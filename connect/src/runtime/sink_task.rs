@@ -1,4 +1,4 @@
-//! Runs a sink task: consume → convert → put; offsets are committed after the task has flushed.
+//! Runs a sink task: consume → convert → transform → put; offsets are committed after the task has flushed.
 //!
 //! Which partitions the task has, and how far they are committed, is in `sink_partitions`.
 
@@ -16,12 +16,15 @@ use tokio_util::sync::CancellationToken;
 use super::conversion::SinkConversion;
 use super::reporter::Reporter;
 use super::source_task::wait;
+use super::subscription::Pattern;
 use super::tolerance::{Concerned, ErrorHandler, Stage};
 use crate::api::{
     ConnectError, ConnectorContext, ErrantRecordReporter, SinkOffsets, SinkRecord, SinkTask,
     SinkTaskContext,
 };
 use crate::config::Config;
+use crate::providers::Hidden;
+use crate::transforms::Chain;
 
 /// Longest wait for records before the task looks at its other duties.
 const POLL: Duration = Duration::from_secs(1);
@@ -65,6 +68,8 @@ pub(super) struct Standing {
     pub(super) held: bool,
     due: Instant,
     topics: HashSet<Str>,
+    chain: Chain,
+    pattern: Option<Pattern>,
 }
 
 impl std::fmt::Debug for SinkRun {
@@ -78,7 +83,16 @@ impl SinkRun {
     ///
     /// # Errors
     /// What made the task fail.
-    pub async fn run(mut self) -> Result<(), ConnectError> {
+    pub async fn run(self) -> Result<(), ConnectError> {
+        self.run_with(Chain::default(), None).await
+    }
+
+    /// As [`SinkRun::run`], with transformations, and with a pattern in the place of `topics`.
+    pub(super) async fn run_with(
+        mut self,
+        chain: Chain,
+        pattern: Option<Pattern>,
+    ) -> Result<(), ConnectError> {
         let result = match self.start().await {
             Ok(consumer) => {
                 let mut standing = Standing {
@@ -91,6 +105,8 @@ impl SinkRun {
                     held: false,
                     due: Instant::now() + self.flush_interval,
                     topics: HashSet::new(),
+                    chain,
+                    pattern,
                 };
                 let result = self.work(&mut standing).await;
                 let ended = match result {
@@ -111,21 +127,44 @@ impl SinkRun {
         let context = SinkTaskContext {
             connector: self.connector.clone(),
             task: self.errors.id.task,
-            errant: Arc::new(Errant { errors: Arc::clone(&self.errors), class }),
+            errant: Arc::new(Errant {
+                errors: Arc::clone(&self.errors),
+                class,
+                hidden: Hidden::of_task(),
+            }),
         };
         self.task.start(context, &self.config).await?;
         // Under this protocol `session.timeout.ms` counts, by which others get the partitions of a worker that has crashed.
         let consumer = Consumer::classic(&self.client, self.consumer.clone());
-        consumer
-            .subscribe(self.topics.clone())
-            .map_err(|e| ConnectError::fatal(format!("cannot subscribe: {e}")))?;
+        if !self.topics.is_empty() {
+            self.subscribe(&consumer)?;
+        }
         self.reporter.running().await;
         Ok(consumer)
+    }
+
+    fn subscribe(&self, consumer: &Consumer) -> Result<(), ConnectError> {
+        let subscribed = consumer.subscribe(self.topics.clone());
+        subscribed.map_err(|e| ConnectError::fatal(format!("cannot subscribe: {e}")))
+    }
+
+    /// Subscribes anew when other topics match the pattern.
+    async fn follow_pattern(&mut self, at: &mut Standing) -> Result<(), ConnectError> {
+        let Some(pattern) = &mut at.pattern else { return Ok(()) };
+        let topics = self.stop.run_until_cancelled(pattern.topics_when_due(&self.client)).await;
+        match topics.flatten() {
+            Some(topics) if topics != self.topics => {
+                self.topics = topics;
+                self.subscribe(&at.consumer)
+            }
+            _ => Ok(()),
+        }
     }
 
     async fn work(&mut self, at: &mut Standing) -> Result<(), ConnectError> {
         let stop = self.stop.clone();
         loop {
+            self.follow_pattern(at).await?;
             self.hold(at);
             // Records that the task could not take are put again after a wait of their own.
             let due = at.due.saturating_duration_since(Instant::now());
@@ -169,7 +208,10 @@ impl SinkRun {
                 }
             }
             let waits = at.open.is_empty();
-            let note = waits.then(|| format!("waits for partitions of {}", self.topics.join(", ")));
+            let note = waits.then(|| match self.topics.as_slice() {
+                [] => "waits for a topic that matches topics.regex".to_owned(),
+                topics => format!("waits for partitions of {}", topics.join(", ")),
+            });
             self.reporter.note(note).await;
             if Instant::now() >= at.due {
                 self.commit(at).await?;
@@ -207,7 +249,9 @@ impl SinkRun {
                 at.topics.insert(record.topic.clone());
             }
             next.insert(partition.clone(), record.offset + 1);
-            converted.extend(self.conversion.convert(partition, record).await?);
+            if let Some(record) = self.conversion.convert(partition, record).await? {
+                converted.extend(at.chain.apply_to_sink(&self.errors, record).await?);
+            }
         }
         self.put(at, converted, next).await
     }
@@ -225,6 +269,7 @@ impl SinkRun {
                 Ok(())
             }
             Err(error) if error.is_retriable() => {
+                let error = Hidden::of_task().in_error(error);
                 tracing::warn!(task = %self.errors.id, %error, "records were not taken; putting them again");
                 at.again = Some((records, next));
                 Ok(())
@@ -252,6 +297,8 @@ fn is_final(error: &ConsumeError) -> bool {
 struct Errant {
     errors: Arc<ErrorHandler>,
     class: String,
+    /// A task may report from a thread of its own.
+    hidden: Hidden,
 }
 
 impl ErrantRecordReporter for Errant {
@@ -267,7 +314,7 @@ impl ErrantRecordReporter for Errant {
             consumed: Some((&record.original, record.offset, &record.raw)),
             timestamp_ms: record.record.timestamp_ms,
         };
-        Box::pin(self.errors.give_up(concerned, error))
+        Box::pin(self.hidden.clone().around(self.errors.give_up(concerned, error)))
     }
 }
 

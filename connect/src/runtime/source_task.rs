@@ -1,4 +1,4 @@
-//! Runs a source task: poll → convert → produce; offsets are committed after the acknowledgements, in order.
+//! Runs a source task: poll → transform → convert → produce; offsets are committed after the acknowledgements, in order.
 //!
 //! ```text
 //!  poll loop ──records──▶ producer
@@ -25,6 +25,8 @@ use super::topic_creation::TopicCreation;
 use crate::api::{ConnectError, SourceRecord, SourceTask, SourceTaskContext};
 use crate::config::Config;
 use crate::kafka::OffsetStore;
+use crate::providers::Hidden;
+use crate::transforms::Chain;
 
 /// Records that were handed to the producer and whose acknowledgement is awaited, at most.
 const MAX_UNACKNOWLEDGED: usize = 20_000;
@@ -62,10 +64,15 @@ impl SourceRun {
     ///
     /// # Errors
     /// What made the task fail.
-    pub async fn run(mut self) -> Result<(), ConnectError> {
+    pub async fn run(self) -> Result<(), ConnectError> {
+        self.run_with(&Chain::default()).await
+    }
+
+    /// As [`SourceRun::run`], with transformations.
+    pub(super) async fn run_with(mut self, chain: &Chain) -> Result<(), ConnectError> {
         let started = self.start().await;
         let result = match started {
-            Ok(true) => self.work().await,
+            Ok(true) => self.work(chain).await,
             Ok(false) => Ok(()),
             Err(error) => Err(error),
         };
@@ -85,7 +92,7 @@ impl SourceRun {
         Ok(true)
     }
 
-    async fn work(&mut self) -> Result<(), ConnectError> {
+    async fn work(&mut self, chain: &Chain) -> Result<(), ConnectError> {
         let (submit, submitted) = mpsc::channel(MAX_UNACKNOWLEDGED);
         let (failed, abandoned) = (CancellationToken::new(), CancellationToken::new());
         let committer = Committer {
@@ -100,12 +107,12 @@ impl SourceRun {
         let (commits, committed) = watch::channel(0u64);
         // Also when this future is dropped: what it had not acknowledged must not count then.
         let abandoned = abandoned.drop_guard();
-        let mut committing = tokio::spawn(async move {
+        let mut committing = tokio::spawn(Hidden::of_task().around(async move {
             let result = committer.run(submitted, commits).await;
             drop(guard);
             result
-        });
-        let polled = self.poll_loop(submit, committed, &failed).await;
+        }));
+        let polled = self.poll_loop(chain, submit, committed, &failed).await;
         let overdue = async {
             self.stop.cancelled().await;
             tokio::time::sleep(self.patience).await;
@@ -127,6 +134,7 @@ impl SourceRun {
 
     async fn poll_loop(
         &mut self,
+        chain: &Chain,
         submit: mpsc::Sender<Submitted>,
         mut committed: watch::Receiver<u64>,
         failed: &CancellationToken,
@@ -155,6 +163,7 @@ impl SourceRun {
             let records = match polled {
                 Ok(records) => records,
                 Err(error) if error.is_retriable() => {
+                    let error = Hidden::of_task().in_error(error);
                     tracing::warn!(task = %self.errors.id, %error, "a poll failed; trying again");
                     if !wait(&stop, BACK_OFF).await {
                         return Ok(());
@@ -172,7 +181,7 @@ impl SourceRun {
                     biased;
                     () = stop.cancelled() => return Ok(()),
                     () = failed.cancelled() => return Ok(()),
-                    sent = self.send(record, &mut topics) => sent?,
+                    sent = self.send(chain, record, &mut topics) => sent?,
                 };
                 if submit.send(sent).await.is_err() {
                     return Ok(());
@@ -183,14 +192,19 @@ impl SourceRun {
         }
     }
 
-    /// Converts a record and hands it to the producer. One that cannot be handled goes to the error handler, and its
-    /// offset counts as if it had been written.
+    /// Transforms and converts a record and hands it to the producer. The offset of one that is dropped, or goes to the error
+    /// handler, counts in its turn as if the record had been written.
     async fn send(
         &mut self,
+        chain: &Chain,
         record: SourceRecord,
         topics: &mut HashSet<Str>,
     ) -> Result<Submitted, ConnectError> {
-        let SourceRecord { record, source_partition, source_offset } = record;
+        let SourceRecord { record, source_partition: partition, source_offset: offset } = record;
+        let read_for = record.topic.clone();
+        let Some(record) = chain.apply(&self.errors, record, None).await? else {
+            return Ok(Submitted { delivery: None, topic: read_for, partition, offset });
+        };
         let topic = record.topic.clone();
         let delivery = match self.conversion.convert(&record).await? {
             Some(record) => {
@@ -203,7 +217,7 @@ impl SourceRun {
             }
             None => None,
         };
-        Ok(Submitted { delivery, topic, partition: source_partition, offset: source_offset })
+        Ok(Submitted { delivery, topic, partition, offset })
     }
 
     async fn produce(&mut self, record: ProducerRecord) -> Result<Option<Delivery>, ConnectError> {

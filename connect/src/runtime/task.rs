@@ -1,8 +1,10 @@
 //! Starts a task with everything it needs, watches over it, and tells what became of it.
 
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
 use client::Producer;
+use futures_util::FutureExt;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -14,6 +16,7 @@ use super::progress::Progress;
 use super::reporter::Reporter;
 use super::sink_task::{SinkRun, group_id};
 use super::source_task::SourceRun;
+use super::subscription;
 use super::tolerance::{ErrorHandler, ErrorPolicy};
 use super::topic_creation::TopicCreation;
 use crate::api::{
@@ -23,13 +26,14 @@ use crate::config::connector::{
     CONNECTOR_CLASS, DLQ_CONTEXT_HEADERS, DLQ_REPLICATION_FACTOR, DLQ_TOPIC, TOPICS,
 };
 use crate::config::{Config, ConfigProblem, Parsed};
-use crate::herder::connector_run::panic_message;
+use crate::herder::connector_run::{panic_message, restart_later};
 use crate::herder::executor::{Message, Shared};
 use crate::herder::machine::{Epoch, Event, TaskSpec};
 use crate::herder::names::TaskId;
 use crate::herder::validate::full_def;
 use crate::kafka::TopicSpec;
 use crate::plugins::AnyConnector;
+use crate::transforms::Chain;
 
 /// What a task is started with.
 #[derive(Debug)]
@@ -48,7 +52,7 @@ pub async fn supervise(shared: Arc<Shared>, start: TaskStart) {
     let (id, epoch) = (start.id.clone(), start.epoch);
     let (stop, events) = (start.stop.clone(), start.events.clone());
     let graceful = shared.settings.graceful_timeout;
-    let mut task = tokio::spawn(run(shared, start));
+    let mut task = tokio::spawn(run_resolved(shared, start));
     let overdue = async {
         stop.cancelled().await;
         tokio::time::sleep(graceful).await;
@@ -69,18 +73,30 @@ pub async fn supervise(shared: Arc<Shared>, start: TaskStart) {
         }
         Ok(Err(error)) => {
             tracing::error!(task = %id, %error, "the task failed");
+            if error.is_retriable() {
+                restart_later(&events, Event::RestartTask { id: id.clone() });
+            }
             Event::TaskFailed { id, epoch, trace: error.to_string() }
         }
         Err(error) if error.is_cancelled() => Event::TaskStopped { id, epoch },
-        Err(error) => {
-            let panic = error.into_panic();
-            let trace = format!("the task panicked: {}", panic_message(panic.as_ref()));
-            tracing::error!(task = %id, trace);
-            Event::TaskFailed { id, epoch, trace }
-        }
+        Err(_) => Event::TaskFailed { id, epoch, trace: "the task panicked".to_owned() },
     };
     // Nobody listens any more only when the worker is gone.
     let _ = events.send(Message::Event(event)).await;
+}
+
+/// Runs a task with the values that its configurations refer to. None of them is in the error that it ends with.
+async fn run_resolved(shared: Arc<Shared>, start: TaskStart) -> Result<(), ConnectError> {
+    let providers = shared.settings.providers();
+    let connector = providers.resolve_apart(&start.spec.connector).await?;
+    let task = providers.resolve_apart(&start.spec.task).await?;
+    let hidden = connector.hidden.and(&task.hidden);
+    let spec = TaskSpec { connector: Arc::new(connector.config), task: Arc::new(task.config) };
+    let running = hidden.clone().around(run(shared, TaskStart { spec, ..start }));
+    let ended = AssertUnwindSafe(running).catch_unwind().await.unwrap_or_else(|panic| {
+        Err(ConnectError::fatal(format!("the task panicked: {}", panic_message(panic.as_ref()))))
+    });
+    ended.map_err(|error| hidden.in_error(error))
 }
 
 async fn run(shared: Arc<Shared>, start: TaskStart) -> Result<(), ConnectError> {
@@ -96,7 +112,7 @@ async fn run(shared: Arc<Shared>, start: TaskStart) -> Result<(), ConnectError> 
         return Err(ConnectError::fatal(problem.message));
     }
     let converters = Converters::make(&shared.plugins, &shared.settings, &start.spec.connector)
-        .map_err(first)?;
+        .map_err(ConfigProblem::first)?;
     match connector {
         AnyConnector::Source(source) => {
             run_source(&shared, start, source.as_ref(), &parsed, converters).await
@@ -117,15 +133,10 @@ fn classes(shared: &Shared, start: &TaskStart, task_class: &str) -> Classes {
     Classes::new(&start.spec.connector, worker, task_class)
 }
 
-/// The first problem as the reason why a task cannot start.
-fn first(problems: Vec<ConfigProblem>) -> ConnectError {
-    let problem = problems.into_iter().next();
-    ConnectError::fatal(problem.map(|problem| problem.message).unwrap_or_default())
-}
-
 /// Idempotent, acks=all: the client's defaults, which are Kafka Connect's too.
 fn producer(shared: &Shared, connector: &Config) -> Result<Producer, ConnectError> {
-    let config = overrides::producer(&shared.settings.properties, connector).map_err(first)?;
+    let config = overrides::producer(&shared.settings.properties, connector)
+        .map_err(ConfigProblem::first)?;
     Ok(Producer::new(&shared.client, config))
 }
 
@@ -148,6 +159,8 @@ async fn run_source(
         task: start.id.task,
         offsets: shared.offsets.reader(name),
     };
+    let chain =
+        Chain::make(&shared.plugins, &start.spec.connector).map_err(ConfigProblem::first)?;
     let creates = shared.settings.topic_creation;
     let topic_creation = TopicCreation::new(&shared.client, creates, parsed, &start.spec.connector);
     let run = SourceRun {
@@ -167,7 +180,7 @@ async fn run_source(
         paused: start.paused,
         stop: start.stop,
     };
-    run.run().await
+    run.run_with(&chain).await
 }
 
 async fn run_sink(
@@ -177,6 +190,10 @@ async fn run_sink(
     parsed: &Parsed,
     converters: Converters,
 ) -> Result<(), ConnectError> {
+    let chain =
+        Chain::make(&shared.plugins, &start.spec.connector).map_err(ConfigProblem::first)?;
+    let pattern =
+        subscription::pattern(parsed).map_err(|problem| ConnectError::Fatal(problem.message))?;
     let dead_letters = tokio::select! {
         () = start.stop.cancelled() => return Ok(()),
         letters = dead_letters(shared, parsed, &start.spec.connector) => letters?,
@@ -187,8 +204,8 @@ async fn run_sink(
         dead_letters,
     });
     let classes = classes(shared, &start, sink.task_class());
-    let mut consumer =
-        overrides::consumer(&shared.settings.properties, &start.spec.connector).map_err(first)?;
+    let mut consumer = overrides::consumer(&shared.settings.properties, &start.spec.connector)
+        .map_err(ConfigProblem::first)?;
     consumer.group_id = Some(group_id(&start.id.connector));
     let run = SinkRun {
         task: sink.task(),
@@ -204,7 +221,7 @@ async fn run_sink(
         paused: start.paused,
         stop: start.stop,
     };
-    run.run().await
+    run.run_with(chain, pattern).await
 }
 
 /// The dead-letter topic of a sink, made if it is not there.

@@ -9,6 +9,7 @@ use crate::api::{ConnectError, RawRecord, TopicPartition};
 use crate::config::Parsed;
 use crate::config::connector as keys;
 use crate::herder::names::TaskId;
+use crate::providers::Hidden;
 
 /// Where in a task an error occurred.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,6 +84,22 @@ pub struct Concerned<'a> {
     pub timestamp_ms: Option<i64>,
 }
 
+/// As [`Concerned`], at any of Kafka's stages.
+#[derive(Clone, Copy, Debug)]
+pub struct Incident<'a> {
+    pub(crate) stage: &'static str,
+    pub(crate) class: &'a str,
+    pub(crate) topic: &'a str,
+    pub(crate) consumed: Option<(&'a TopicPartition, i64, &'a RawRecord)>,
+    pub(crate) timestamp_ms: Option<i64>,
+}
+
+impl<'a> From<Concerned<'a>> for Incident<'a> {
+    fn from(Concerned { stage, class, topic, consumed, timestamp_ms }: Concerned<'a>) -> Self {
+        Incident { stage: stage.name(), class, topic, consumed, timestamp_ms }
+    }
+}
+
 /// The error handler of one task.
 #[derive(Debug)]
 pub struct ErrorHandler {
@@ -132,16 +149,17 @@ impl ErrorHandler {
     /// When errors are not tolerated, or the dead letter cannot be written: the task must end with this.
     pub async fn give_up(
         &self,
-        concerned: Concerned<'_>,
+        concerned: impl Into<Incident<'_>>,
         error: ConnectError,
     ) -> Result<(), ConnectError> {
+        let (concerned, error) = (concerned.into(), Hidden::of_task().in_error(error));
         if self.policy.log || !self.policy.tolerate {
             self.log(concerned, &error);
         }
         if !self.policy.tolerate {
             return Err(ConnectError::fatal(format!(
                 "Tolerance exceeded in error handler: {}{}: {error}",
-                concerned.stage.name(),
+                concerned.stage,
                 place(concerned),
             )));
         }
@@ -151,18 +169,19 @@ impl ErrorHandler {
         }
     }
 
-    fn log(&self, concerned: Concerned<'_>, error: &ConnectError) {
+    fn log(&self, concerned: Incident<'_>, error: &ConnectError) {
         let place = if self.policy.log_details { place(concerned) } else { String::new() };
+        let place = Hidden::of_task().in_message(place);
         tracing::error!(
             task = %self.id,
-            stage = concerned.stage.name(),
+            stage = concerned.stage,
             class = concerned.class,
             "a record cannot be handled{place}: {error}"
         );
     }
 }
 
-fn place(concerned: Concerned<'_>) -> String {
+fn place(concerned: Incident<'_>) -> String {
     match concerned.consumed {
         Some((partition, offset, _)) => format!(" (record {partition} at offset {offset})"),
         None => format!(" (record for topic {})", concerned.topic),

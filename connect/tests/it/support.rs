@@ -93,7 +93,11 @@ impl Platform {
     }
 
     pub(crate) async fn start_worker(&mut self) {
-        let worker = Worker::start(self.worker_config()).await.unwrap();
+        self.start_worker_with(self.worker_config()).await;
+    }
+
+    pub(crate) async fn start_worker_with(&mut self, config: WorkerConfig) {
+        let worker = Worker::start(config).await.unwrap();
         worker.herder().ready().await.unwrap();
         self.worker = Some(worker);
     }
@@ -197,6 +201,24 @@ impl Platform {
 
     pub(crate) fn client(&self) -> Client {
         Client::new(ClientConfig::new(&self.bootstrap()))
+    }
+
+    /// Writes values to a topic with one partition, which is made if it is not there.
+    pub(crate) async fn produce(&self, topic: &'static str, values: &[Option<&'static str>]) {
+        let client = self.client();
+        client.admin().create_topics(vec![client::NewTopic::new(topic).with_partitions(1)]).await.unwrap();
+        let producer = client::Producer::new(&client, client::ProducerConfig::default());
+        for value in values {
+            let record = client::ProducerRecord { topic: topic.into(), value: value.map(Into::into), ..Default::default() };
+            producer.send(record).await.unwrap().await.unwrap();
+        }
+        producer.close().await.unwrap();
+    }
+
+    /// Makes a connector over REST.
+    pub(crate) async fn create(&self, name: &str, config: Value) {
+        let (status, answer) = self.put(&format!("/connectors/{name}/config"), Some(config)).await;
+        assert_eq!(status, 201, "{answer}");
     }
 
     /// The first `count` records of a topic's partition 0.

@@ -1,8 +1,11 @@
 //! Connectors: configured and kept in their state through the Connect worker.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
+use connect::api::Uses;
 use connect::herder::TargetState;
+use connect::plugins::Plugins;
 use crds::{ConnectorSpec, ConnectorState};
 
 use super::file;
@@ -22,7 +25,7 @@ pub(crate) fn plan(
         return Step::nothing(Status::stalled(refusal));
     }
     let found = actual.connectors.get(&connector.name);
-    for (topic, place) in read_topics(connector).into_iter().chain(written_topic(connector)) {
+    for (topic, place) in read_topics(connector).into_iter().chain(written_topics(connector)) {
         match topics::need(&topic, place, desired, actual) {
             Need::There => {}
             Need::Coming(what) if found.is_none() => {
@@ -64,9 +67,17 @@ pub(crate) fn effective_config(connector: &Declared<ConnectorSpec>) -> BTreeMap<
     config
 }
 
+/// What the connector's class says that it uses; files are named as in the YAML.
+pub(super) fn uses(connector: &Declared<ConnectorSpec>) -> Uses {
+    static PLUGINS: LazyLock<Plugins> = LazyLock::new(Plugins::builtin);
+    let mut config = connector.spec.config.clone();
+    config.insert("connector.class".to_owned(), connector.spec.class.clone());
+    PLUGINS.uses(&config)
+}
+
 /// Topics that the connector writes, as far as its configuration tells.
 pub(crate) fn outputs(connector: &Declared<ConnectorSpec>) -> Vec<String> {
-    written_topic(connector).map(|(topic, _)| topic).into_iter().collect()
+    uses(connector).topics_written
 }
 
 /// Topics that the connector reads, as far as its configuration tells.
@@ -80,16 +91,20 @@ fn read_topics(connector: &Declared<ConnectorSpec>) -> Vec<(String, crate::up::o
     listed
         .split(',')
         .map(str::trim)
-        .filter(|topic| !topic.is_empty())
+        .filter(|topic| !topic.is_empty() && !client::secret::is_reference(topic))
         .map(|topic| (topic.to_owned(), place()))
         .collect()
 }
 
-fn written_topic(
-    connector: &Declared<ConnectorSpec>,
-) -> Option<(String, crate::up::object::Place)> {
-    let topic = connector.spec.config.get("topic")?;
-    Some((topic.clone(), connector.origin.at(&["spec", "config", "topic"])))
+/// Each is placed at the key whose value it is, if there is one.
+fn written_topics(connector: &Declared<ConnectorSpec>) -> Vec<(String, crate::up::object::Place)> {
+    let placed = |topic: String| {
+        let keys = connector.spec.config.iter().filter(|(_, value)| value.trim() == topic);
+        let key = keys.map(|(key, _)| key.as_str()).max_by_key(|key| key.contains("topic"));
+        let path: Vec<&str> = ["spec", "config"].into_iter().chain(key).collect();
+        (topic, connector.origin.at(&path))
+    };
+    outputs(connector).into_iter().map(placed).collect()
 }
 
 /// Whether the source asks the worker to create its topics (KIP-158).

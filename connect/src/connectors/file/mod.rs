@@ -29,6 +29,12 @@ pub use source::{FileStreamSourceConnector, FinishedFileSourceConnector};
 /// The key that names the file, relative to the worker's folder for files.
 pub const FILE: &str = "file";
 
+/// The value of a key, if it has one, as a list.
+fn named(config: &crate::config::Config, key: &str) -> Vec<String> {
+    let value = config.get(key).map(|value| value.trim()).filter(|value| !value.is_empty());
+    value.map(str::to_owned).into_iter().collect()
+}
+
 fn check_file(path: &str) -> Result<(), String> {
     if path.is_empty() {
         return Err("a worker has no standard input or output; name a file".to_owned());

@@ -12,10 +12,10 @@ use futures_util::future::BoxFuture;
 
 use super::format::LineFormat;
 use super::journal::{JournalError, JournaledFile};
-use super::{FILE, check_file};
+use super::{FILE, check_file, named};
 use crate::api::{
     ConnectError, Connector, OpenedPartition, SinkConnector, SinkOffsets, SinkRecord, SinkTask,
-    SinkTaskContext, TopicPartition,
+    SinkTaskContext, TopicPartition, Uses,
 };
 use crate::config::{Config, ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 
@@ -54,6 +54,10 @@ impl Connector for FileStreamSinkConnector {
 
     fn file_keys(&self) -> &'static [&'static str] {
         &[FILE]
+    }
+
+    fn uses(&self, config: &Config) -> Uses {
+        Uses { files_written: named(config, FILE), ..Uses::default() }
     }
 
     fn task_configs(&self, config: &Config, _max_tasks: u32) -> Result<Vec<Config>, ConnectError> {

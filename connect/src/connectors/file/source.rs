@@ -9,8 +9,8 @@
 use super::offset::FileOffset;
 use super::source_task::FileStreamSourceTask;
 use super::text;
-use super::{FILE, check_file};
-use crate::api::{ConnectError, Connector, OffsetMap, SourceConnector, SourceTask};
+use super::{FILE, check_file, named};
+use crate::api::{ConnectError, Connector, OffsetMap, SourceConnector, SourceTask, Uses};
 use crate::config::{Config, ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 
 pub(super) const TOPIC: &str = "topic";
@@ -36,6 +36,10 @@ impl Connector for FinishedFileSourceConnector {
 
     fn file_keys(&self) -> &'static [&'static str] {
         &[FILE]
+    }
+
+    fn uses(&self, config: &Config) -> Uses {
+        FileStreamSourceConnector.uses(config)
     }
 
     fn task_configs(&self, config: &Config, max_tasks: u32) -> Result<Vec<Config>, ConnectError> {
@@ -97,6 +101,14 @@ impl Connector for FileStreamSourceConnector {
 
     fn file_keys(&self) -> &'static [&'static str] {
         &[FILE]
+    }
+
+    fn uses(&self, config: &Config) -> Uses {
+        Uses {
+            topics_written: named(config, TOPIC),
+            files_read: named(config, FILE),
+            ..Uses::default()
+        }
     }
 
     fn task_configs(&self, config: &Config, _max_tasks: u32) -> Result<Vec<Config>, ConnectError> {

@@ -1,0 +1,89 @@
+//! Checks a configuration against the system that its connector is for.
+
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+
+use super::error::HerderError;
+use super::service::Herder;
+use super::validate::OPERATORS_PREFIX;
+use crate::config::connector::CONNECTOR_CLASS;
+use crate::config::{Config, ConfigInfos, ConfigProblem};
+
+/// Most checks at a time. One that is over its time still has its thread, and counts until it ends.
+pub(crate) const MAX_LIVE_CHECKS: usize = 16;
+
+impl Herder {
+    /// As [`Herder::validate`]; a configuration without problems is then checked against the system that it is for.
+    ///
+    /// # Errors
+    /// When this takes longer than the worker's `connector.validation.timeout.ms`.
+    pub async fn validate_live(&self, config: Config) -> Result<ConfigInfos, HerderError> {
+        self.apart(move |herder| {
+            let mut infos = herder.validate(&config);
+            if infos.error_count == 0 {
+                herder.live_problems(&config).into_iter().for_each(|problem| infos.refuse(problem));
+            }
+            infos
+        })
+        .await
+    }
+
+    /// Refuses a configuration that a person sends over REST, unless the system that it is for takes it. What a YAML file declares
+    /// is not refused: its database may come later, and the connector tries again.
+    pub(super) async fn check_live(&self, config: Config) -> Result<(), HerderError> {
+        if !self.checks_live || config.keys().any(|key| key.starts_with(OPERATORS_PREFIX)) {
+            return Ok(());
+        }
+        let problems = self.apart(move |herder| herder.live_problems(&config)).await?;
+        if problems.is_empty() { Ok(()) } else { Err(HerderError::InvalidConfig(problems)) }
+    }
+
+    fn live_problems(&self, config: &Config) -> Vec<ConfigProblem> {
+        let resolved = match self.settings.providers().resolve(config) {
+            Ok(resolved) => resolved,
+            Err(problems) => return problems,
+        };
+        let class = resolved.config.get(CONNECTOR_CLASS).map_or("", |class| class.trim());
+        let Some((_, connector)) = self.plugins.connector(class) else { return Vec::new() };
+        let check = AssertUnwindSafe(|| connector.connector().validate_live(&resolved.config));
+        let problems = std::panic::catch_unwind(check).unwrap_or_else(|panic| {
+            let message = super::connector_run::panic_message(panic.as_ref());
+            vec![(CONNECTOR_CLASS.to_owned(), format!("the connector panicked: {message}"))]
+        });
+        let hide =
+            |(key, message)| ConfigProblem { key, message: resolved.hidden.in_message(message) };
+        problems.into_iter().map(hide).collect()
+    }
+
+    /// Runs a check on a thread that may block, within the time limit.
+    async fn apart<T: Send + 'static>(
+        &self,
+        check: impl FnOnce(&Herder) -> T + Send + 'static,
+    ) -> Result<T, HerderError> {
+        let (herder, limit) = (self.clone(), self.settings.validation_timeout());
+        let checked = async {
+            let place = Arc::clone(&self.live_checks).acquire_owned().await;
+            let (done, answer) = tokio::sync::oneshot::channel();
+            // Not a thread of tokio's: the process would wait for it before it ends.
+            let thread =
+                std::thread::Builder::new().name("validation".to_owned()).spawn(move || {
+                    let _place = place;
+                    // Who asked may have given up.
+                    let _ = done.send(check(&herder));
+                });
+            thread.ok()?;
+            answer.await.ok()
+        };
+        match tokio::time::timeout(limit, checked).await {
+            Ok(Some(answer)) => Ok(answer),
+            Ok(None) => Err(HerderError::Timeout(
+                "The check of the configuration ended without an answer".to_owned(),
+            )),
+            Err(_) => Err(HerderError::Timeout(format!(
+                "Request timed out: the configuration was not checked within {} ms; see whether the system that it \
+                 names answers",
+                limit.as_millis()
+            ))),
+        }
+    }
+}

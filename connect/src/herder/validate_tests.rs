@@ -1,0 +1,119 @@
+
+use super::*;
+
+fn check(pairs: &[(&str, &str)]) -> Vec<(String, String)> {
+    let config = config(pairs);
+    let settings = WorkerSettings::new(Config::new()).unwrap();
+    let infos = validate(&Plugins::builtin(), &settings, &config);
+    let problems = infos.problems();
+    assert_eq!(infos.error_count, problems.len());
+    problems.into_iter().map(|problem| (problem.key, problem.message)).collect()
+}
+
+fn config(pairs: &[(&str, &str)]) -> Config {
+    pairs.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect()
+}
+
+const SINK: [(&str, &str); 4] = [
+    ("name", "a"),
+    ("connector.class", "FileStreamSink"),
+    ("topics", "counts"),
+    ("file", "out.txt"),
+];
+
+fn sink_with(more: &[(&'static str, &'static str)]) -> Vec<(String, String)> {
+    let mut pairs = SINK.to_vec();
+    pairs.extend(more);
+    check(&pairs)
+}
+
+#[test]
+fn a_good_configuration_has_no_problems() {
+    assert_eq!(sink_with(&[]), []);
+    assert_eq!(sink_with(&[("line.format", r"{key}\t{value}")]), []);
+}
+
+#[test]
+fn references_that_nothing_would_replace_are_refused() {
+    for value in ["${env:FILE}", "a-${secrets:files:name}.txt"] {
+        let problems = sink_with(&[("file", value)]);
+        assert_eq!(problems[0].0, "file", "{problems:?}");
+        assert!(problems[0].1.contains("no config provider"), "{problems:?}");
+    }
+    for text in ["${a}", "$a:b", "${", "${:}", "{a:b}"] {
+        assert_eq!(sink_with(&[("file", text)]), [], "{text}");
+    }
+}
+
+#[test]
+fn each_problem_names_its_key() {
+    for (key, value) in [
+        ("value.converter", "Avro"),
+        ("tasks.max", "0"),
+        ("line.format", "{word}"),
+        ("errors.deadletterqueue.topic.name", "counts"),
+        ("topics", "a,,b"),
+        ("transforms", ","),
+        ("topics.regex", "a.*"),
+        ("file", ""),
+        ("consumer.override.max.poll.records", "many"),
+        ("producer.override.acks", "0"),
+    ] {
+        let problems = sink_with(&[(key, value)]);
+        assert_eq!(problems.len(), 1, "{problems:?}");
+        assert_eq!(problems[0].0, key);
+    }
+}
+
+#[test]
+fn a_class_that_is_missing_or_unknown_is_told() {
+    assert_eq!(check(&[("name", "a")])[0].0, "connector.class");
+    let problems = check(&[("name", "a"), ("connector.class", "Jdbc")]);
+    assert_eq!(problems.len(), 1);
+    assert!(problems[0].1.contains("matches Jdbc"), "{}", problems[0].1);
+    assert!(problems[0].1.contains("FileStreamSinkConnector"));
+}
+
+#[test]
+fn a_class_of_another_build_is_refused_with_the_command_that_adds_it() {
+    let mut plugins = Plugins::builtin();
+    plugins.add_missing("io.example.JdbcSinkConnector", "jdbc");
+    plugins.add_missing("io.example.AvroConverter", "avro");
+    let settings = WorkerSettings::new(Config::new()).unwrap();
+    for (wish, feature) in
+        [(("connector.class", "JdbcSink"), "jdbc"), (("key.converter", "Avro"), "avro")]
+    {
+        let problems =
+            validate(&plugins, &settings, &config(&[&SINK[..], &[wish]].concat())).problems();
+        assert!(problems[0].message.contains(&format!("--features {feature}`")), "{problems:?}");
+    }
+}
+
+#[test]
+fn a_problem_of_a_transformation_names_its_key() {
+    let cast =
+        [("transforms", "a"), ("transforms.a.type", "Cast$Key"), ("transforms.a.spec", "int8")];
+    assert_eq!(sink_with(&cast), []);
+    for (wrong, key, words) in [
+        (("transforms", "a,b"), "transforms.b.type", "Missing required"),
+        (("transforms", "a, a"), "transforms", "twice"),
+        (("transforms.a.type", "Cast"), "transforms.a.type", "Cast$Key or Cast$Value"),
+        (("transforms.a.type", "Unwrap"), "transforms.a.type", "could not be found"),
+        (("transforms.a.type", "InsertField$Key"), "transforms.a.type", "no field is named"),
+        (("transforms.a.spec", "id:long"), "transforms.a.spec", "int64"),
+        (("transforms.a.predicate", "p"), "transforms.a.predicate", "does not name p"),
+        (("transforms.a.negate", "true"), "transforms.a.negate", "no predicate"),
+        (("predicates", "p"), "predicates.p.type", "Missing required"),
+    ] {
+        let problems = sink_with(&[&cast[..], &[wrong]].concat());
+        assert!(matches!(&problems[..], [(k, m)] if k == key && m.contains(words)), "{problems:?}");
+    }
+}
+
+#[test]
+fn misspelt_keys_are_found() {
+    let mut pairs = SINK.to_vec();
+    pairs.extend([("flie", "a"), ("value.converter.schemas.enable", "false")]);
+    pairs.push(("vltava.dev/object", "shop/in/u-1"));
+    assert_eq!(unknown_keys(&Plugins::builtin(), &config(&pairs)), ["flie"]);
+}

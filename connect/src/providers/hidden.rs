@@ -1,0 +1,124 @@
+//! The values that config providers gave, so that their references can be shown in their place.
+
+use std::sync::Arc;
+
+use crate::api::ConnectError;
+use crate::config::ConfigProblem;
+
+/// A shorter value occurs in other words by chance.
+const MIN_DISTINCT_BYTES: usize = 4;
+
+tokio::task_local! {
+    /// Those of the task that is running. Its error handler, reporter and log lines all need them.
+    static OF_TASK: Hidden;
+}
+
+#[derive(Clone)]
+struct Secret {
+    /// A value, or a form in which a message may quote it.
+    text: String,
+    reference: Arc<str>,
+    is_exact: bool,
+}
+
+/// The longest first, so that no rest of one stays where another is a part of it.
+#[derive(Clone, Default)]
+pub(crate) struct Hidden(Arc<[Secret]>);
+
+impl std::fmt::Debug for Hidden {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(crate::config::secret::HIDDEN)
+    }
+}
+
+impl Hidden {
+    /// Of references and their values.
+    pub(super) fn new(given: Vec<(String, String)>) -> Hidden {
+        /// Of a list, messages quote single items.
+        const MAX_ITEMS: usize = 100;
+        let mut secrets = Vec::new();
+        for (reference, value) in given {
+            let (reference, trimmed) = (Arc::<str>::from(reference), value.trim());
+            let quoted = format!("{trimmed:?}");
+            let forms = [&value, trimmed, &quoted[1..quoted.len() - 1]];
+            let mut forms: Vec<&str> =
+                forms.into_iter().chain(value.split(',').take(MAX_ITEMS).map(str::trim)).collect();
+            forms.dedup();
+            secrets.extend(forms.into_iter().filter(|form| !form.is_empty()).map(|form| Secret {
+                text: form.to_owned(),
+                reference: Arc::clone(&reference),
+                is_exact: form == value || form == trimmed,
+            }));
+        }
+        Hidden::sorted(secrets)
+    }
+
+    fn sorted(mut secrets: Vec<Secret>) -> Hidden {
+        secrets.sort_by_key(|secret| std::cmp::Reverse(secret.text.len()));
+        Hidden(secrets.into())
+    }
+
+    pub(crate) fn and(&self, other: &Hidden) -> Hidden {
+        Hidden::sorted(self.0.iter().chain(&*other.0).cloned().collect())
+    }
+
+    /// Runs a task, in which [`Hidden::of_task`] gives these.
+    pub(crate) fn around<F: Future>(self, task: F) -> impl Future<Output = F::Output> {
+        OF_TASK.scope(self, task)
+    }
+
+    pub(crate) fn of_task() -> Hidden {
+        OF_TASK.try_with(Hidden::clone).unwrap_or_default()
+    }
+
+    /// A message for people. A short value is replaced where it is a word of its own.
+    pub(crate) fn in_message(&self, message: impl std::fmt::Display) -> String {
+        self.replace(&message.to_string(), |secret, is_word| {
+            is_word || secret.text.len() >= MIN_DISTINCT_BYTES
+        })
+    }
+
+    pub(crate) fn in_error(&self, error: ConnectError) -> ConnectError {
+        let message = self.in_message(&error);
+        match error {
+            ConnectError::Retriable(_) => ConnectError::Retriable(message),
+            ConnectError::Data(error) => ConnectError::Data(error.reworded(message)),
+            ConnectError::Fatal(_) => ConnectError::Fatal(message),
+        }
+    }
+
+    pub(crate) fn in_problems(&self, problems: Vec<ConfigProblem>) -> Vec<ConfigProblem> {
+        let hide = |ConfigProblem { key, message }| ConfigProblem {
+            key,
+            message: self.in_message(message),
+        };
+        problems.into_iter().map(hide).collect()
+    }
+
+    /// A value that a connector has made for a task, and that is resolved again.
+    pub(super) fn in_config(&self, value: &str) -> String {
+        self.replace(value, |secret, _| secret.is_exact && secret.text.len() >= MIN_DISTINCT_BYTES)
+    }
+
+    /// `counts` is also told whether a secret stands as a word of its own.
+    fn replace(&self, mut text: &str, counts: impl Fn(&Secret, bool) -> bool) -> String {
+        let mut out = String::with_capacity(text.len());
+        while let Some(c) = text.chars().next() {
+            let found = self.0.iter().find_map(|secret| {
+                // A text that was through here before stays as it is.
+                let is_there = text.strip_prefix(&*secret.reference);
+                is_there.map(|rest| (secret, rest)).or_else(|| {
+                    let rest = text.strip_prefix(&secret.text)?;
+                    let is_word = !out.ends_with(char::is_alphanumeric)
+                        && !rest.starts_with(char::is_alphanumeric);
+                    counts(secret, is_word).then_some((secret, rest))
+                })
+            });
+            let own = text.split_at(c.len_utf8());
+            let (shown, rest) = found.map_or(own, |(secret, rest)| (&*secret.reference, rest));
+            out.push_str(shown);
+            text = rest;
+        }
+        out
+    }
+}

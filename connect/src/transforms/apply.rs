@@ -1,0 +1,78 @@
+//! Takes a record through the transformations. One that cannot be transformed goes to the error handler, as it was in Kafka.
+
+use std::time::Duration;
+
+use super::chain::{Chain, Link};
+use crate::api::{ConnectError, ConnectRecord, DataError, RawRecord, SinkRecord, TopicPartition};
+use crate::runtime::tolerance::{ErrorHandler, Incident};
+
+/// Kafka's name of the stage.
+const STAGE: &str = "TRANSFORMATION";
+
+impl Chain {
+    /// `None` for a record that was dropped or given up. `consumed` is where the record of a sink is in Kafka.
+    pub(crate) async fn apply(
+        &self,
+        errors: &ErrorHandler,
+        mut record: ConnectRecord,
+        consumed: Option<(&TopicPartition, i64, &RawRecord)>,
+    ) -> Result<Option<ConnectRecord>, ConnectError> {
+        if self.0.is_empty() {
+            return Ok(Some(record));
+        }
+        let (topic, timestamp_ms) = (record.topic.clone(), record.timestamp_ms);
+        let offset = consumed.map(|(_, offset, _)| offset);
+        // A transformation uses its record up, so only a copy can be tried again.
+        let may_retry = errors.policy.retry_timeout != Some(Duration::ZERO);
+        for link in &self.0 {
+            let applied = match may_retry {
+                true => errors.retry(|| link.apply(record.clone(), offset)).await,
+                false => link.apply(record, offset).map_err(ConnectError::from),
+            };
+            record = match applied {
+                Ok(Some(record)) => record,
+                Ok(None) => return Ok(None),
+                Err(error) => {
+                    let incident = Incident {
+                        stage: STAGE,
+                        class: link.class,
+                        topic: &topic,
+                        consumed,
+                        timestamp_ms,
+                    };
+                    return errors.give_up(incident, error).await.map(|()| None);
+                }
+            };
+        }
+        Ok(Some(record))
+    }
+
+    /// As [`Chain::apply`]. The record keeps its place in Kafka, whatever becomes of its topic (KIP-793).
+    pub(crate) async fn apply_to_sink(
+        &self,
+        errors: &ErrorHandler,
+        SinkRecord { record, original, offset, raw }: SinkRecord,
+    ) -> Result<Option<SinkRecord>, ConnectError> {
+        let record = self.apply(errors, record, Some((&original, offset, &raw))).await?;
+        Ok(record.map(|record| SinkRecord { record, original, offset, raw }))
+    }
+}
+
+impl Link {
+    fn apply(
+        &self,
+        record: ConnectRecord,
+        offset: Option<i64>,
+    ) -> Result<Option<ConnectRecord>, DataError> {
+        let named = |error: DataError| {
+            let message = format!("transformation {}: {error}", self.alias);
+            error.reworded(message)
+        };
+        if let Some((predicate, wanted)) = &self.condition
+            && predicate.test(&record).map_err(named)? != *wanted
+        {
+            return Ok(Some(record));
+        }
+        self.transformation.apply(record, offset).map_err(named)
+    }
+}

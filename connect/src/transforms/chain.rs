@@ -1,0 +1,131 @@
+//! Makes the transformations of a connector, each with its predicate.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::keys::{MAX_ALIASES, NEGATE, PREDICATE, TYPE, aliases, common, def};
+use crate::api::{DataError, Predicate, Transformation};
+use crate::config::connector::{PREDICATES, TRANSFORMS};
+use crate::config::{Config, ConfigProblem, with_prefix};
+use crate::plugins::Plugins;
+
+/// The transformations of one task, in order.
+#[derive(Debug, Default)]
+pub(crate) struct Chain(pub(super) Vec<Link>);
+
+#[derive(Debug)]
+pub(super) struct Link {
+    pub alias: String,
+    pub class: &'static str,
+    pub transformation: Box<dyn Transformation>,
+    /// A predicate, and the answer for which a record is transformed.
+    pub condition: Option<(Arc<dyn Predicate>, bool)>,
+}
+
+/// The predicates by alias; none for one that could not be made.
+type Predicates<'a> = BTreeMap<&'a str, Option<Arc<dyn Predicate>>>;
+
+/// The keys of one transformation or predicate.
+struct Part<'a> {
+    alias: &'a str,
+    prefix: String,
+    config: Config,
+}
+
+impl Chain {
+    /// # Errors
+    /// The keys that are wrong by themselves, if there are any; else all that do not go together.
+    pub(crate) fn make(plugins: &Plugins, config: &Config) -> Result<Chain, Vec<ConfigProblem>> {
+        let (_, mut problems) = def(plugins, config).parse(config);
+        problems
+            .extend([TRANSFORMS, PREDICATES].iter().filter_map(|list| check_aliases(config, list)));
+        if !problems.is_empty() {
+            return Err(problems);
+        }
+        let mut predicates = Predicates::new();
+        for part in parts(config, PREDICATES) {
+            let predicate = part.predicate(plugins).map_err(|problem| problems.push(problem));
+            predicates.insert(part.alias, predicate.ok());
+        }
+        let links = parts(config, TRANSFORMS).filter_map(|part| {
+            part.link(plugins, &predicates).map_err(|problem| problems.push(problem)).ok()
+        });
+        let chain = Chain(links.collect());
+        if problems.is_empty() { Ok(chain) } else { Err(problems) }
+    }
+
+    /// The topic that the records of `topic` have in the end; `None` when that depends on each record.
+    pub(crate) fn route(&self, topic: String) -> Option<String> {
+        self.0.iter().try_fold(topic, |topic, link| {
+            let routed = link.transformation.route(&topic);
+            routed.filter(|routed| link.condition.is_none() || *routed == topic)
+        })
+    }
+}
+
+fn check_aliases(config: &Config, list: &str) -> Option<ConfigProblem> {
+    let all: Vec<&str> = aliases(config, list).take(MAX_ALIASES + 1).collect();
+    let why = if all.len() > MAX_ALIASES {
+        format!("there are more than {MAX_ALIASES} aliases")
+    } else if all.contains(&"") {
+        "an alias is empty".to_owned()
+    } else {
+        let (_, twice) = all.iter().enumerate().find(|(at, alias)| all[..*at].contains(alias))?;
+        format!("the alias {twice} is there twice")
+    };
+    Some(ConfigProblem::invalid(list, why))
+}
+
+fn parts<'a>(config: &'a Config, list: &'a str) -> impl Iterator<Item = Part<'a>> {
+    aliases(config, list).map(move |alias| {
+        let prefix = format!("{list}.{alias}.");
+        Part { alias, config: with_prefix(config, &prefix), prefix }
+    })
+}
+
+impl Part<'_> {
+    fn class(&self) -> &str {
+        self.config.get(TYPE).map_or("", |class| class.trim())
+    }
+
+    fn problem(&self, key: &str, why: impl std::fmt::Display) -> ConfigProblem {
+        ConfigProblem::invalid(&format!("{}{key}", self.prefix), why)
+    }
+
+    /// A plugin does not say which of its keys an error is about.
+    fn refused(&self, error: DataError) -> ConfigProblem {
+        let message = format!("{} does not work: {error}", self.prefix.trim_end_matches('.'));
+        ConfigProblem { key: format!("{}{TYPE}", self.prefix), message }
+    }
+
+    fn predicate(&self, plugins: &Plugins) -> Result<Arc<dyn Predicate>, ConfigProblem> {
+        let unknown = || self.problem(TYPE, plugins.not_found(self.class()));
+        let (_, plugin) = plugins.predicate(self.class()).ok_or_else(unknown)?;
+        plugin.make(&self.config).map(Arc::from).map_err(|error| self.refused(error))
+    }
+
+    fn link(&self, plugins: &Plugins, predicates: &Predicates) -> Result<Link, ConfigProblem> {
+        let Some((class, plugin)) = plugins.transformation(self.class()) else {
+            let class = self.class();
+            return Err(match plugins.transformation(&format!("{class}$Value")) {
+                Some(_) => self.problem(TYPE, format!("write {class}$Key or {class}$Value")),
+                None => self.problem(TYPE, plugins.not_found(class)),
+            });
+        };
+        let transformation = plugin.make(&self.config).map_err(|error| self.refused(error))?;
+        let (parsed, _) = common(TRANSFORMS).parse(&self.config);
+        let condition = match parsed.text(PREDICATE).filter(|alias| !alias.is_empty()) {
+            None if parsed.is_true(NEGATE) => {
+                return Err(self.problem(NEGATE, "there is no predicate to negate"));
+            }
+            None => None,
+            Some(alias) => {
+                let unknown =
+                    || self.problem(PREDICATE, format!("'{PREDICATES}' does not name {alias}"));
+                let predicate = predicates.get(alias).ok_or_else(unknown)?.clone();
+                predicate.map(|predicate| (predicate, !parsed.is_true(NEGATE)))
+            }
+        };
+        Ok(Link { alias: self.alias.to_owned(), class, transformation, condition })
+    }
+}

@@ -1,0 +1,60 @@
+//! The configuration keys of the transformations and predicates that a connector names.
+
+use crate::config::connector::{PREDICATES, TRANSFORMS};
+use crate::config::{Config, ConfigDef, ConfigKey, ConfigType, Importance, Width};
+use crate::plugins::Plugins;
+
+pub(super) const TYPE: &str = "type";
+pub(super) const PREDICATE: &str = "predicate";
+pub(super) const NEGATE: &str = "negate";
+
+/// Most transformations of a connector, and most predicates.
+pub(super) const MAX_ALIASES: usize = 100;
+
+/// What `list`, which is `transforms` or `predicates`, names.
+pub(super) fn aliases<'a>(
+    config: &'a Config,
+    list: &str,
+) -> impl Iterator<Item = &'a str> + use<'a> {
+    let text = config.get(list).map(|text| text.trim()).unwrap_or_default();
+    text.split_terminator(',').map(str::trim)
+}
+
+/// The keys of all of them, under their full names.
+pub(crate) fn def(plugins: &Plugins, config: &Config) -> ConfigDef {
+    let mut all = ConfigDef::new();
+    for (list, group) in [(TRANSFORMS, "Transforms"), (PREDICATES, "Predicates")] {
+        for alias in aliases(config, list).filter(|alias| !alias.is_empty()).take(MAX_ALIASES) {
+            let prefix = format!("{list}.{alias}.");
+            let class = config.get(&format!("{prefix}{TYPE}")).map_or("", |class| class.trim());
+            let own = match list {
+                TRANSFORMS => plugins.transformation(class).map(|(_, plugin)| plugin.config_def()),
+                _ => plugins.predicate(class).map(|(_, plugin)| plugin.config_def()),
+            };
+            let def = common(list).extend(own.unwrap_or_default());
+            for (order, key) in (0..).zip(def.keys()) {
+                let name = format!("{prefix}{}", key.name);
+                let key = ConfigKey { name: name.clone(), ..key.clone() };
+                all = all.define(key.show(group, order, Width::Long, &name));
+            }
+        }
+    }
+    all
+}
+
+/// The keys that do not depend on the class.
+pub(super) fn common(list: &str) -> ConfigDef {
+    let class = ConfigKey::required(TYPE, ConfigType::Class).doc(Importance::High, "Its class.");
+    let def = ConfigDef::new().define(class);
+    if list != TRANSFORMS {
+        return def;
+    }
+    def.define(ConfigKey::optional(PREDICATE, ConfigType::String).doc(
+        Importance::Medium,
+        "The alias of a predicate. Only the records that it chooses are transformed.",
+    ))
+    .define(ConfigKey::with_default(NEGATE, ConfigType::Boolean, "false").doc(
+        Importance::Medium,
+        "Whether the records that the predicate does not choose are transformed instead.",
+    ))
+}

@@ -1,0 +1,56 @@
+//! A value of a config provider reaches the connector and its tasks, and nobody else.
+
+use connect::config::properties;
+use serde_json::json;
+
+use crate::shop;
+use crate::support::{Platform, eventually};
+
+const SECRET: &str = "hunter22";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_secret_is_used_and_never_shown() {
+    let mut platform = Platform::without_worker().await;
+    let (database, secrets) = (platform.file("db"), platform.file("secrets"));
+    std::fs::create_dir(&secrets).unwrap();
+    std::fs::write(secrets.join("db.properties"), format!("password={SECRET}\n")).unwrap();
+    std::fs::write(&database, format!("{SECRET}\norders\n")).unwrap();
+    let (_, example) = include_str!("../../../docs/connect.md").split_once("```properties\n").unwrap();
+    let example = example.split("```").next().unwrap().replace("/etc/secrets", secrets.to_str().unwrap());
+    let mut worker = platform.worker_config();
+    worker.properties.extend(properties::parse(example.into()).unwrap());
+    shop::add_to(&mut worker);
+    platform.start_worker_with(worker).await;
+
+    let reference = format!("${{file:{}/db.properties:password}}", secrets.display());
+    let mut config = json!({ "name": "a", "connector.class": "Shop", "database": database, "pass": reference });
+    platform.create("a", config.clone()).await;
+    let herder = platform.herder();
+    let note = eventually("the note", || async {
+        let task = herder.task_status(&connect::herder::TaskId::new("a", 0));
+        task.ok().and_then(|task| task.note).ok_or_else(String::new)
+    });
+    assert_eq!(note.await, format!("reads shop/orders/{reference}"));
+
+    std::fs::write(&database, "changed\n").unwrap();
+    let refusal = format!("{reference} is not the password");
+    assert_eq!(platform.until_state("a", Some(0), "FAILED").await["trace"], refusal);
+    platform.request(reqwest::Method::POST, "/connectors/a/restart", None).await;
+    assert_eq!(platform.until_state("a", None, "FAILED").await["trace"], refusal);
+
+    let validate = "/connector-plugins/Shop/config/validate";
+    let mut answers = vec![platform.put(validate, Some(config.clone())).await.1];
+    config["tasks.max"] = json!(reference);
+    answers.push(platform.put(validate, Some(config.clone())).await.1);
+    answers.push(platform.put("/connectors/a/config", Some(config)).await.1);
+    for path in ["/connectors?expand=info&expand=status", "/connectors/a/tasks"] {
+        answers.push(platform.get(path).await.1);
+    }
+    let mut shown: Vec<String> = answers.iter().map(ToString::to_string).collect();
+    let stored = platform.records("connect-configs", 3).await;
+    shown.extend(stored[..2].iter().map(|one| String::from_utf8_lossy(one.value.as_ref().unwrap()).into_owned()));
+    for text in shown {
+        assert!(text.contains(&reference) && !text.contains(SECRET), "{text}");
+    }
+    platform.stop_worker().await;
+}
