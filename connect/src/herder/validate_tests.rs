@@ -1,4 +1,3 @@
-
 use super::*;
 
 fn check(pairs: &[(&str, &str)]) -> Vec<(String, String)> {

@@ -12,7 +12,9 @@ async fn start(validation_timeout_ms: &str) -> Platform {
     let mut platform = Platform::without_worker().await;
     let mut config = platform.worker_config();
     shop::add_to(&mut config);
-    config.properties.insert("connector.validation.timeout.ms".into(), validation_timeout_ms.into());
+    config
+        .properties
+        .insert("connector.validation.timeout.ms".into(), validation_timeout_ms.into());
     platform.start_worker_with(config).await;
     platform
 }

@@ -15,20 +15,23 @@ async fn a_secret_is_used_and_never_shown() {
     std::fs::create_dir(&secrets).unwrap();
     std::fs::write(secrets.join("db.properties"), format!("password={SECRET}\n")).unwrap();
     std::fs::write(&database, format!("{SECRET}\norders\n")).unwrap();
-    let (_, example) = include_str!("../../../docs/connect.md").split_once("```properties\n").unwrap();
-    let example = example.split("```").next().unwrap().replace("/etc/secrets", secrets.to_str().unwrap());
+    let (_, example) =
+        include_str!("../../../docs/connect.md").split_once("```properties\n").unwrap();
+    let example =
+        example.split("```").next().unwrap().replace("/etc/secrets", secrets.to_str().unwrap());
     let mut worker = platform.worker_config();
     worker.properties.extend(properties::parse(example.into()).unwrap());
     shop::add_to(&mut worker);
     platform.start_worker_with(worker).await;
 
     let reference = format!("${{file:{}/db.properties:password}}", secrets.display());
-    let mut config = json!({ "name": "a", "connector.class": "Shop", "database": database, "pass": reference });
+    let mut config =
+        json!({ "name": "a", "connector.class": "Shop", "database": database, "pass": reference });
     platform.create("a", config.clone()).await;
     let herder = platform.herder();
     let note = eventually("the note", || async {
         let task = herder.task_status(&connect::herder::TaskId::new("a", 0));
-        task.ok().and_then(|task| task.note).ok_or_else(String::new)
+        task.ok().and_then(|task| task.message).ok_or_else(String::new)
     });
     assert_eq!(note.await, format!("reads shop/orders/{reference}"));
 
@@ -48,7 +51,11 @@ async fn a_secret_is_used_and_never_shown() {
     }
     let mut shown: Vec<String> = answers.iter().map(ToString::to_string).collect();
     let stored = platform.records("connect-configs", 3).await;
-    shown.extend(stored[..2].iter().map(|one| String::from_utf8_lossy(one.value.as_ref().unwrap()).into_owned()));
+    shown.extend(
+        stored[..2]
+            .iter()
+            .map(|one| String::from_utf8_lossy(one.value.as_ref().unwrap()).into_owned()),
+    );
     for text in shown {
         assert!(text.contains(&reference) && !text.contains(SECRET), "{text}");
     }

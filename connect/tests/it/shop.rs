@@ -41,7 +41,11 @@ impl Connector for Shop {
         while config.contains_key("hangs") {
             std::thread::park();
         }
-        tables(config).err().map(|error| ("database".to_owned(), error.to_string())).into_iter().collect()
+        tables(config)
+            .err()
+            .map(|error| ("database".to_owned(), error.to_string()))
+            .into_iter()
+            .collect()
     }
 
     fn start(&mut self, context: ConnectorContext, config: &Config) -> Result<(), ConnectError> {
@@ -83,7 +87,11 @@ impl SourceConnector for Shop {
 struct ShopTask(Config);
 
 impl SourceTask for ShopTask {
-    fn start<'a>(&'a mut self, _: SourceTaskContext, config: &'a Config) -> BoxFuture<'a, Result<(), ConnectError>> {
+    fn start<'a>(
+        &'a mut self,
+        _: SourceTaskContext,
+        config: &'a Config,
+    ) -> BoxFuture<'a, Result<(), ConnectError>> {
         assert!(config["url"].ends_with(&config["pass"]));
         self.0 = config.clone();
         Box::pin(std::future::ready(tables(config).map(drop)))

@@ -206,10 +206,18 @@ impl Platform {
     /// Writes values to a topic with one partition, which is made if it is not there.
     pub(crate) async fn produce(&self, topic: &'static str, values: &[Option<&'static str>]) {
         let client = self.client();
-        client.admin().create_topics(vec![client::NewTopic::new(topic).with_partitions(1)]).await.unwrap();
+        client
+            .admin()
+            .create_topics(vec![client::NewTopic::new(topic).with_partitions(1)])
+            .await
+            .unwrap();
         let producer = client::Producer::new(&client, client::ProducerConfig::default());
         for value in values {
-            let record = client::ProducerRecord { topic: topic.into(), value: value.map(Into::into), ..Default::default() };
+            let record = client::ProducerRecord {
+                topic: topic.into(),
+                value: value.map(Into::into),
+                ..Default::default()
+            };
             producer.send(record).await.unwrap().await.unwrap();
         }
         producer.close().await.unwrap();

@@ -7,11 +7,19 @@ use crate::support::{Platform, append};
 #[tokio::test(flavor = "multi_thread")]
 async fn the_example_of_the_docs_commits_the_offsets_of_the_topic_that_it_read() {
     let mut platform = Platform::start().await;
-    let values = [Some(r#"{"id":"1","card":"4111"}"#), Some(r#"{"id":"x"}"#), Some(r#"{"id":"3","card":"5500"}"#), None];
+    let values = [
+        Some(r#"{"id":"1","card":"4111"}"#),
+        Some(r#"{"id":"x"}"#),
+        Some(r#"{"id":"3","card":"5500"}"#),
+        None,
+    ];
     platform.produce("shop.orders", &values).await;
-    let (_, example) = include_str!("../../../docs/transformations.md").split_once("```json\n").unwrap();
+    let (_, example) =
+        include_str!("../../../docs/transformations.md").split_once("```json\n").unwrap();
     platform.create("a", serde_json::from_str(example.split("```").next().unwrap()).unwrap()).await;
-    platform.until_lines("orders.txt", &["orders {id=1, card=****}", "orders {id=3, card=****}"]).await;
+    platform
+        .until_lines("orders.txt", &["orders {id=1, card=****}", "orders {id=3, card=****}"])
+        .await;
     platform.until_idle("a").await;
     let partition = json!({ "kafka_topic": "shop.orders", "kafka_partition": 0 });
     let committed = json!([{ "partition": partition, "offset": { "kafka_offset": 4 } }]);
@@ -45,8 +53,13 @@ async fn a_source_commits_past_what_is_dropped_and_not_past_what_fails() {
     });
     platform.create("a", config.clone()).await;
     let trace = platform.until_state("a", Some(0), "FAILED").await["trace"].to_string();
-    assert!(trace.contains("TRANSFORMATION (record for topic lines): transformation cast: cannot cast"), "{trace}");
-    let position = || async { platform.get("/connectors/a/offsets").await.1["offsets"][0]["offset"]["position"].clone() };
+    assert!(
+        trace.contains("TRANSFORMATION (record for topic lines): transformation cast: cannot cast"),
+        "{trace}"
+    );
+    let position = || async {
+        platform.get("/connectors/a/offsets").await.1["offsets"][0]["offset"]["position"].clone()
+    };
     assert_eq!(position().await, 4);
     assert_eq!(platform.records("numbers", 2).await[1].value.as_deref(), Some(&b"2"[..]));
     assert_eq!(platform.get("/connectors/a/topics").await.1["a"]["topics"], json!(["numbers"]));
@@ -66,7 +79,8 @@ async fn a_sink_follows_the_topics_that_match_its_pattern() {
     let mut platform = Platform::start().await;
     platform.produce("log-a", &[Some("a")]).await;
     platform.produce("backlog-a", &[Some("other")]).await;
-    let config = json!({ "connector.class": "FileStreamSink", "file": "out.txt", "topics.regex": "log-.*" });
+    let config =
+        json!({ "connector.class": "FileStreamSink", "file": "out.txt", "topics.regex": "log-.*" });
     platform.create("a", config).await;
     platform.until_lines("out.txt", &["a"]).await;
     platform.produce("log-b", &[Some("b")]).await;
@@ -81,14 +95,19 @@ async fn a_sink_follows_the_topics_that_match_its_pattern() {
 #[tokio::test(flavor = "multi_thread")]
 async fn rest_lists_transformations_and_their_keys() {
     let mut platform = Platform::start().await;
-    let count = |all: &Value, key: &str, value: &str| all.as_array().unwrap().iter().filter(|one| one[key] == value).count();
+    let count = |all: &Value, key: &str, value: &str| {
+        all.as_array().unwrap().iter().filter(|one| one[key] == value).count()
+    };
     let (_, all) = platform.get("/connector-plugins?connectorsOnly=false").await;
     assert_eq!((count(&all, "type", "transformation"), count(&all, "type", "predicate")), (26, 3));
-    let (_, keys) = platform.get("/connector-plugins/org.apache.kafka.connect.transforms.Cast$Key/config").await;
+    let (_, keys) = platform
+        .get("/connector-plugins/org.apache.kafka.connect.transforms.Cast$Key/config")
+        .await;
     assert_eq!(count(&keys, "name", "spec"), 1);
 
     let config = json!({ "name": "a", "topics": "t", "file": "f", "transforms": "c", "transforms.c.type": "Cast$Key" });
-    let (_, answer) = platform.put("/connector-plugins/FileStreamSink/config/validate", Some(config)).await;
+    let (_, answer) =
+        platform.put("/connector-plugins/FileStreamSink/config/validate", Some(config)).await;
     assert_eq!(answer["error_count"], 1);
     let mut keys = answer["configs"].as_array().unwrap().iter();
     let spec = keys.find(|key| key["definition"]["name"] == "transforms.c.spec").unwrap();

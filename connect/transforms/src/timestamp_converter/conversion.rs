@@ -123,7 +123,8 @@ impl Conversion {
 }
 
 fn holds_times(schema: &Schema) -> bool {
-    matches!(schema.type_(), Type::String | Type::Int64) || matches!(schema.name(), Some(DATE | TIME))
+    matches!(schema.type_(), Type::String | Type::Int64)
+        || matches!(schema.name(), Some(DATE | TIME))
 }
 
 /// As Java's `TimeUnit`: rounds towards zero, and stops at the ends of a long.

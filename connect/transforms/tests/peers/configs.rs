@@ -56,7 +56,8 @@ pub(crate) fn case(
     }
     if name == "SetSchemaMetadata" {
         // Kafka fails on every schema but a struct's.
-        for data in records.iter_mut().flat_map(|(record, _)| [&mut record.key, &mut record.value]) {
+        for data in records.iter_mut().flat_map(|(record, _)| [&mut record.key, &mut record.value])
+        {
             data.schema.take_if(|schema| schema.type_() != Type::Struct);
         }
     }

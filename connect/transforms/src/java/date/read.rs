@@ -64,7 +64,7 @@ impl DateFormat {
                 // Only its width ends a number that another number follows at once.
                 Part::Field(letter, count) if is_number(letter, count) => {
                     let is_tight = matches!(self.parts.get(index + 1), Some(Part::Field(next, count)) if is_number(*next, *count));
-let own = if is_tight { text.get(..count)? } else { text };
+                    let own = if is_tight { text.get(..count)? } else { text };
                     let left = fields.number(letter, count, own.trim_start_matches([' ', '\t']))?;
                     &text[own.len() - left.len()..]
                 }
