@@ -20,6 +20,8 @@ use serde_json::{Value as Json, json};
 const CASES_PER_CLASS: usize = 40;
 const RECORDS_PER_CASE: usize = 6;
 
+type Apply<'a> = dyn Fn(&ConnectRecord, Option<i64>) -> Result<Json, DataError> + 'a;
+
 struct Case {
     plugin: Plugin,
     config: Config,
@@ -36,7 +38,7 @@ impl Case {
 
     /// `"refused"`, or for each record `"error"`, null, a record, or a predicate's answer.
     fn ours(&self) -> Json {
-        let each = |apply: &dyn Fn(&ConnectRecord, Option<i64>) -> Result<Json, DataError>| {
+        let each = |apply: &Apply| {
             let results = self.records.iter().map(|(record, offset)| apply(record, *offset));
             Json::from_iter(results.map(|result| result.unwrap_or_else(|_| json!("error"))))
         };
