@@ -1,0 +1,97 @@
+//! Columns and their values, the same for every database.
+
+use bytes::Bytes;
+use protocol::Str;
+
+/// The type of a column. What has no type of its own here is read as text.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SqlType {
+    Boolean,
+    Int8,
+    Int16,
+    Int32,
+    Int64,
+    Float32,
+    Float64,
+    /// With precision and scale, where the column declares them.
+    Decimal(Option<(i32, i32)>),
+    Text,
+    Bytes,
+    Date,
+    Time,
+    /// A date and time without a zone.
+    WallClock,
+    Instant,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Column {
+    pub(crate) name: String,
+    pub(crate) type_: SqlType,
+    pub(crate) nullable: bool,
+    /// Whether the database numbers it: serial, identity or `AUTO_INCREMENT`.
+    pub(crate) numbered: bool,
+}
+
+/// The place of the column with this name, or else of the only one that differs from it in letter case alone.
+pub(crate) fn find_column(columns: &[Column], name: &str) -> Option<usize> {
+    columns.iter().position(|column| column.name == name).or_else(|| {
+        let mut alike =
+            (0..columns.len()).filter(|at| columns[*at].name.eq_ignore_ascii_case(name));
+        alike.next().filter(|_| alike.next().is_none())
+    })
+}
+
+/// A value that a query gave, or the parameter of a statement.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Cell {
+    Null,
+    Boolean(bool),
+    Int(i64),
+    /// The number's bits, so that cells can be keys of a set.
+    Float32(u32),
+    /// The number's bits.
+    Float64(u64),
+    /// Also decimals.
+    Text(Str),
+    Bytes(Bytes),
+    /// Days since 1970-01-01.
+    Date(i32),
+    /// Microseconds since midnight.
+    Time(i64),
+    /// Microseconds since a wall clock showed 1970-01-01 00:00.
+    WallClock(i64),
+    /// Microseconds since 1970-01-01T00:00Z.
+    Instant(i64),
+    Array(Vec<Cell>),
+}
+
+impl Cell {
+    /// A whole number, or the microseconds of a timestamp.
+    pub(crate) fn number(&self) -> Option<i64> {
+        match self {
+            Cell::Int(number) | Cell::WallClock(number) | Cell::Instant(number) => Some(*number),
+            Cell::Text(text) => text.parse().ok(),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn text(&self) -> Option<&str> {
+        match self {
+            Cell::Text(text) => Some(text),
+            Cell::Bytes(bytes) => std::str::from_utf8(bytes).ok(),
+            _ => None,
+        }
+    }
+
+    /// About how many bytes it takes.
+    pub(crate) fn size(&self) -> usize {
+        size_of::<Cell>()
+            + match self {
+                Cell::Text(text) => text.len(),
+                Cell::Bytes(bytes) => bytes.len(),
+                Cell::Array(items) => items.iter().map(Cell::size).sum(),
+                _ => 0,
+            }
+    }
+}

@@ -1,0 +1,98 @@
+//! The database that a configuration names, and connecting to it.
+
+use std::time::Duration;
+
+use crate::dialect::{self, Dialect, Purpose, Session};
+use crate::error::{Failure, Problem};
+use crate::keys::{ATTEMPTS, BACKOFF, DIALECT, PASSWORD, QUOTE, TIMEZONE, URL, USER, Values};
+use crate::time::Zone;
+use crate::url::{Product, Secret, Url};
+
+/// Longest wait for a server to let a session in.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Longest time for what a connector, not a task, asks of the database.
+const LOOK_TIMEOUT: Duration = Duration::from_secs(30);
+
+#[derive(Clone, Debug)]
+pub(crate) struct Database {
+    pub(crate) url: Url,
+    pub(crate) dialect: &'static dyn Dialect,
+    pub(crate) zone: Zone,
+    /// Whether names mean what they would mean without quotes.
+    pub(crate) unquoted: bool,
+    pub(crate) attempts: usize,
+    pub(crate) backoff: Duration,
+    purpose: Purpose,
+}
+
+impl Database {
+    pub(crate) fn new(values: &Values, purpose: Purpose) -> Result<Database, Problem> {
+        let url = Url::parse(values.text(URL).unwrap_or_default());
+        let mut url = url.map_err(|error| Problem::new(URL, error))?;
+        url.user = url.user.or(values.text(USER).map(str::to_owned));
+        url.password = url.password.or(values.text(PASSWORD).map(|text| Secret(text.to_owned())));
+        if url.user.is_none() {
+            return Err(Problem::new(USER, "name the user, here or in the URL"));
+        }
+        let dialects = [
+            ("PostgreSqlDatabaseDialect", Product::Postgres),
+            ("MySqlDatabaseDialect", Product::MySql),
+        ];
+        if values.text(DIALECT).is_some() && values.choice(DIALECT, &dialects)? != url.product {
+            return Err(Problem::new(DIALECT, "the URL is that of another kind of database"));
+        }
+        let zone = Zone::parse(values.text(TIMEZONE).unwrap_or("UTC"));
+        Ok(Database {
+            dialect: dialect::of(url.product),
+            url,
+            zone: zone.ok_or_else(|| {
+                Problem::new(TIMEZONE, "give a zone such as UTC, Europe/Prague or +02:00")
+            })?,
+            unquoted: values.choice(QUOTE, &[("always", false), ("never", true)])?,
+            attempts: values.count(ATTEMPTS),
+            backoff: values.duration(BACKOFF),
+            purpose,
+        })
+    }
+
+    pub(crate) async fn connect(&self) -> Result<Box<dyn Session>, Failure> {
+        let Url { host, port, .. } = &self.url;
+        let session = within(CONNECT_TIMEOUT, self.dialect.connect(&self.url, self.purpose)).await;
+        session.map_err(|failure| {
+            Failure::Passing(format!("failed to connect to {host}:{port}: {failure}"))
+        })
+    }
+
+    /// Connects, asks, and disconnects. It blocks, and has a thread and a runtime of its own, so that any thread may call it.
+    pub(crate) fn look<T: Send>(
+        &self,
+        ask: impl AsyncFnOnce(&mut dyn Session) -> Result<T, Failure> + Send,
+    ) -> Result<T, Failure> {
+        let failed =
+            |error: std::io::Error| Failure::Passing(format!("failed to start a thread: {error}"));
+        let run = || {
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+            runtime.map_err(failed)?.block_on(within(LOOK_TIMEOUT, async {
+                let mut session = self.connect().await?;
+                let answer = ask(&mut *session).await;
+                session.close().await;
+                answer
+            }))
+        };
+        std::thread::scope(|scope| {
+            let thread = std::thread::Builder::new().spawn_scoped(scope, run).map_err(failed)?;
+            thread
+                .join()
+                .unwrap_or_else(|_| Err(Failure::Passing("the driver panicked".to_owned())))
+        })
+    }
+}
+
+async fn within<T>(
+    time: Duration,
+    call: impl Future<Output = Result<T, Failure>>,
+) -> Result<T, Failure> {
+    let late = |_| Failure::Passing(format!("the server gave no answer within {time:?}"));
+    tokio::time::timeout(time, call).await.map_err(late)?
+}

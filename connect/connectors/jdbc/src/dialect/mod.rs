@@ -1,0 +1,137 @@
+//! All that differs between databases: how SQL is written ([`Dialect`]), and a connection ([`Session`]).
+
+mod mysql;
+mod postgres;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use futures_util::TryStreamExt;
+use futures_util::future::BoxFuture;
+use futures_util::stream::BoxStream;
+
+use crate::cell::{Cell, Column, SqlType};
+use crate::error::Failure;
+use crate::table::TableName;
+use crate::url::{Product, Url};
+
+/// Begins each query of a source, and the name of its sessions: other sources need not wait for what only reads.
+pub(crate) const READER: &str = "vltava-jdbc-source";
+
+/// Most prepared statements that a session keeps.
+const MAX_STATEMENTS: usize = 64;
+
+/// After how long a silence TCP asks whether the server is still there.
+const KEEPALIVE: Duration = Duration::from_secs(30);
+
+pub(crate) type Answer<'a, T> = BoxFuture<'a, Result<T, Failure>>;
+
+/// Rows as they arrive: the server waits while nobody takes them.
+pub(crate) type Rows<'a> = BoxStream<'a, Result<Vec<Cell>, Failure>>;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    Read,
+    Write,
+}
+
+/// What a source waits for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Watch {
+    /// Whatever may have taken a number from a sequence.
+    Numbers,
+    /// Whatever may have read the clock.
+    Timestamps,
+}
+
+/// What is going on in a database and may still commit rows, by names that a person can look up.
+///
+/// Work may pass from `running` to `held` under another name, never back; so `running` is listed first.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct OpenWork {
+    /// PostgreSQL's transactions, MySQL's statements. Where a name is used again and again, the earliest time at which its present
+    /// bearer can have begun tells them apart.
+    pub(crate) running: BTreeMap<String, Option<Instant>>,
+    /// PostgreSQL's prepared transactions, MySQL's transactions that have written.
+    pub(crate) held: BTreeSet<String>,
+}
+
+pub(crate) fn of(product: Product) -> &'static dyn Dialect {
+    match product {
+        Product::Postgres => &postgres::Postgres,
+        Product::MySql => &mysql::MySql,
+    }
+}
+
+pub(crate) trait Dialect: Send + Sync + std::fmt::Debug {
+    fn connect<'a>(&self, url: &'a Url, purpose: Purpose) -> Answer<'a, Box<dyn Session>>;
+
+    /// Any text as an identifier.
+    fn quote(&self, name: &str) -> String;
+
+    /// What a name means without quotes.
+    fn fold(&self, name: &str) -> String;
+
+    /// Whether the database keeps a name as it is.
+    fn takes_name(&self, name: &str) -> bool;
+
+    /// Appends the placeholder of a parameter; they count from 1.
+    fn placeholder(&self, sql: &mut String, number: usize);
+
+    /// An expression in the form in which [`Session::query`] can read it.
+    fn readable(&self, expression: String, type_: SqlType) -> String;
+
+    /// The type of a new column; none where the database has no such.
+    fn column_type(&self, type_: SqlType, is_key: bool, is_array: bool) -> Option<String>;
+
+    /// What makes an `INSERT` an upsert. The names are quoted already.
+    fn upsert(&self, keys: &[String], others: &[String]) -> String;
+
+    /// A query for the database, schema and name of each table, and whether it is a `TABLE`, a `VIEW` and so on.
+    fn list_tables(&self) -> &'static str;
+
+    /// A query for the time: an instant, or the server's wall clock.
+    fn clock(&self) -> &'static str;
+
+    fn table(&self, table: &TableName) -> String {
+        table.joined(|part| self.quote(part))
+    }
+}
+
+/// One connection. Each statement sees what was committed before it began.
+pub(crate) trait Session: Send {
+    /// Runs a statement without parameters.
+    fn run<'a>(&'a mut self, sql: &'a str) -> Answer<'a, ()>;
+
+    /// Runs a statement that is likely to come again.
+    fn execute<'a>(&'a mut self, sql: &'a str, parameters: &'a [&'a Cell]) -> Answer<'a, ()>;
+
+    fn query<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> Answer<'a, Rows<'a>>;
+
+    /// The columns that a table or a query in parentheses has now. Those of a query are all nullable: it may have an outer join.
+    fn columns<'a>(&'a mut self, from: &'a str, is_table: bool) -> Answer<'a, Vec<Column>>;
+
+    fn open_work(&mut self, watch: Watch) -> Answer<'_, OpenWork>;
+
+    /// Says farewell, so that the server logs no lost connection.
+    fn close(self: Box<Self>) -> BoxFuture<'static, ()>;
+
+    /// All rows of a small result.
+    fn rows<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> Answer<'a, Vec<Vec<Cell>>> {
+        Box::pin(async move { self.query(sql, parameters).await?.try_collect().await })
+    }
+
+    /// The first value of the first row.
+    fn value<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> Answer<'a, Cell> {
+        Box::pin(async move {
+            Ok(self.rows(sql, parameters).await?.into_iter().flatten().next().unwrap_or(Cell::Null))
+        })
+    }
+}
+
+fn on_replica() -> Failure {
+    Failure::Passing(
+        "the server is read-only, and a replica does not know the primary's transactions"
+            .to_owned(),
+    )
+}

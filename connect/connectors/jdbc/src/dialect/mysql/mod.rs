@@ -1,0 +1,86 @@
+//! MySQL and MariaDB.
+
+mod open_work;
+mod session;
+mod wire;
+
+use super::{Answer, Dialect, Purpose, Session};
+use crate::cell::SqlType;
+use crate::url::Url;
+
+const MAX_NAME_CHARS: usize = 64;
+
+/// Most digits after the point that MySQL's `DECIMAL` has.
+const MAX_SCALE: i32 = 30;
+
+#[derive(Debug)]
+pub(super) struct MySql;
+
+impl Dialect for MySql {
+    fn connect<'a>(&self, url: &'a Url, purpose: Purpose) -> Answer<'a, Box<dyn Session>> {
+        Box::pin(session::connect(url, purpose))
+    }
+
+    fn quote(&self, name: &str) -> String {
+        format!("`{}`", name.replace('`', "``"))
+    }
+
+    fn fold(&self, name: &str) -> String {
+        name.to_owned()
+    }
+
+    fn takes_name(&self, name: &str) -> bool {
+        (1..=MAX_NAME_CHARS).contains(&name.chars().count())
+            && name.chars().all(|c| ('\u{1}'..='\u{ffff}').contains(&c))
+            && !name.ends_with(' ')
+    }
+
+    fn placeholder(&self, sql: &mut String, _number: usize) {
+        sql.push('?');
+    }
+
+    fn readable(&self, expression: String, _type: SqlType) -> String {
+        expression
+    }
+
+    fn column_type(&self, type_: SqlType, is_key: bool, is_array: bool) -> Option<String> {
+        let name = match type_ {
+            _ if is_array => return None,
+            SqlType::Boolean | SqlType::Int8 => "TINYINT",
+            SqlType::Int16 => "SMALLINT",
+            SqlType::Int32 => "INT",
+            SqlType::Int64 => "BIGINT",
+            SqlType::Float32 => "FLOAT",
+            SqlType::Float64 => "DOUBLE",
+            SqlType::Decimal(declared) => {
+                let scale = declared.map_or(MAX_SCALE, |(_, scale)| scale.clamp(0, MAX_SCALE));
+                return Some(format!("DECIMAL(65,{scale})"));
+            }
+            // The usual collations would make one row of the keys `a` and `A`.
+            SqlType::Text if is_key => "VARCHAR(256) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin",
+            SqlType::Text => "LONGTEXT CHARACTER SET utf8mb4",
+            SqlType::Bytes if is_key => "VARBINARY(1024)",
+            SqlType::Bytes => "LONGBLOB",
+            SqlType::Date => "DATE",
+            SqlType::Time => "TIME(3)",
+            SqlType::WallClock | SqlType::Instant => "DATETIME(3)",
+        };
+        Some(name.to_owned())
+    }
+
+    fn upsert(&self, keys: &[String], others: &[String]) -> String {
+        let names = if others.is_empty() { keys } else { others };
+        let set: Vec<String> = names.iter().map(|name| format!("{name}=VALUES({name})")).collect();
+        format!("ON DUPLICATE KEY UPDATE {}", set.join(","))
+    }
+
+    fn list_tables(&self) -> &'static str {
+        "SELECT TABLE_SCHEMA, TABLE_SCHEMA, TABLE_NAME, IF(TABLE_TYPE = 'VIEW', 'VIEW', 'TABLE') FROM information_schema.TABLES
+         WHERE TABLE_TYPE IN ('BASE TABLE', 'SYSTEM VERSIONED', 'VIEW')
+           AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema')"
+    }
+
+    fn clock(&self) -> &'static str {
+        "SELECT NOW(6)"
+    }
+}

@@ -1,0 +1,79 @@
+//! Which statements run and which transactions have written. Both lists need the `PROCESS` privilege.
+//!
+//! A statement takes its time and its numbers before InnoDB knows of a transaction, so the statements count first. The transactions are
+//! read from InnoDB's status, because `INNODB_TRX` shows a copy, which is never renewed while somebody reads it ten times a second.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use mysql_async::Conn;
+use mysql_async::prelude::Queryable;
+
+use super::session::failure;
+use crate::dialect::{OpenWork, READER, Watch, on_replica};
+use crate::error::Failure;
+
+/// Leaves out the queries of sources and of `mysqldump`, and those that the second parameter matches.
+const STATEMENTS: &str = "
+    SELECT ID, TIME FROM information_schema.PROCESSLIST
+    WHERE ID <> CONNECTION_ID() AND (COMMAND IN ('Query', 'Execute', 'Bulk_execute') OR INFO IS NOT NULL)
+      AND (INFO IS NULL OR NOT (INFO LIKE ? OR LOWER(INFO) LIKE ? OR INFO LIKE 'SELECT /*!40001 SQL_NO_CACHE */%'))";
+
+/// MySQL shows a transaction that has not written with a number from here on, and MariaDB with an address.
+const FIRST_READ_ONLY_ID: u64 = 1 << 48;
+
+pub(super) async fn list(conn: &mut Conn, watch: Watch) -> Result<OpenWork, Failure> {
+    let read_only: Option<bool> =
+        conn.query_first("SELECT @@read_only IN (1, 'ON')").await.map_err(failure)?;
+    if read_only == Some(true) {
+        return Err(on_replica());
+    }
+    let harmless = if watch == Watch::Numbers { "select%" } else { "" };
+    let asked = Instant::now();
+    let statements: Vec<(u64, Option<i64>)> =
+        conn.exec(STATEMENTS, (format!("/* {READER} */%"), harmless)).await.map_err(failure)?;
+    let running = statements.into_iter().map(|(id, age_s)| {
+        // The age is in whole seconds, so up to one too small.
+        let longest = age_s.map(|age_s| Duration::from_secs(age_s.max(0).unsigned_abs() + 1));
+        (format!("a statement of connection {id}"), longest.and_then(|age| asked.checked_sub(age)))
+    });
+    let status: Option<(Vec<u8>, Vec<u8>, Vec<u8>)> =
+        conn.query_first("SHOW ENGINE INNODB STATUS").await.map_err(failure)?;
+    let held = writers(&String::from_utf8_lossy(&status.unwrap_or_default().2));
+    let held = held.ok_or_else(|| {
+        Failure::Passing("InnoDB's status does not list all transactions".to_owned())
+    })?;
+    Ok(OpenWork { running: running.collect(), held })
+}
+
+/// The transactions that have written; none when the list is not whole. The status quotes statements, whose text can only add to these.
+fn writers(status: &str) -> Option<BTreeSet<String>> {
+    let (_, list) = status.split_once("LIST OF TRANSACTIONS FOR EACH SESSION:")?;
+    if status.contains("... truncated...\n") || !list.contains("END OF INNODB MONITOR OUTPUT") {
+        return None;
+    }
+    let writer = |line: &str| {
+        let (id, state) = line.strip_prefix("---TRANSACTION ")?.split_once(", ")?;
+        let id: u64 = id.parse().ok()?;
+        (id < FIRST_READ_ONLY_ID && !state.starts_with("not started"))
+            .then(|| format!("InnoDB transaction {id}"))
+    };
+    Some(list.lines().filter_map(writer).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_transactions_that_have_written_count_and_only_in_a_whole_list() {
+        let status = "TRANSACTION 7, ACTIVE 9 sec inserting\nLIST OF TRANSACTIONS FOR EACH SESSION:\n\
+            ---TRANSACTION 421937, not started\n---TRANSACTION 421937000000000, ACTIVE 3 sec\n\
+            ---TRANSACTION (0x7f00), ACTIVE 2 sec\n---TRANSACTION 51, ACTIVE 1 sec\n\
+            ---TRANSACTION 52, ACTIVE (PREPARED) 8 sec\nEND OF INNODB MONITOR OUTPUT\n";
+        let expected = ["InnoDB transaction 51", "InnoDB transaction 52"].map(str::to_owned);
+        assert_eq!(writers(status), Some(expected.into()));
+        assert_eq!(writers(&status.replace("---TRANSACTION 51", "... truncated...\n")), None);
+        assert!((0..status.len() - 1).all(|end| writers(&status[..end]).is_none()));
+    }
+}

@@ -1,0 +1,150 @@
+//! Cells as the values of MySQL's binary protocol.
+
+use jiff::civil::DateTime;
+use mysql_async::consts::{ColumnFlags, ColumnType as Wire};
+use mysql_async::{Params, Row, Value};
+use protocol::Str;
+
+use crate::cell::{Cell, Column, SqlType};
+use crate::error::Failure;
+use crate::time::{self, DAY_US, SECOND_US};
+
+/// The number of the character set that is none.
+const BINARY: u16 = 63;
+
+pub(super) fn column(column: &mysql_async::Column, is_table: bool) -> Column {
+    let flags = column.flags();
+    let type_ = sql_type(column);
+    Column {
+        name: column.name_str().into_owned(),
+        type_,
+        nullable: !(is_table && flags.contains(ColumnFlags::NOT_NULL_FLAG)),
+        numbered: flags.contains(ColumnFlags::AUTO_INCREMENT_FLAG),
+    }
+}
+
+fn sql_type(column: &mysql_async::Column) -> SqlType {
+    let unsigned = column.flags().contains(ColumnFlags::UNSIGNED_FLAG);
+    match column.column_type() {
+        Wire::MYSQL_TYPE_TINY if !unsigned => SqlType::Int8,
+        Wire::MYSQL_TYPE_BIT if column.column_length() == 1 => SqlType::Int8,
+        Wire::MYSQL_TYPE_TINY | Wire::MYSQL_TYPE_YEAR => SqlType::Int16,
+        Wire::MYSQL_TYPE_SHORT if !unsigned => SqlType::Int16,
+        Wire::MYSQL_TYPE_SHORT | Wire::MYSQL_TYPE_INT24 => SqlType::Int32,
+        Wire::MYSQL_TYPE_LONG if !unsigned => SqlType::Int32,
+        Wire::MYSQL_TYPE_LONG | Wire::MYSQL_TYPE_LONGLONG => SqlType::Int64,
+        Wire::MYSQL_TYPE_FLOAT => SqlType::Float32,
+        Wire::MYSQL_TYPE_DOUBLE => SqlType::Float64,
+        Wire::MYSQL_TYPE_NEWDECIMAL | Wire::MYSQL_TYPE_DECIMAL => {
+            // The length counts the sign and the point too.
+            let scale = i32::from(column.decimals());
+            let length = i32::try_from(column.column_length()).unwrap_or(i32::MAX);
+            SqlType::Decimal(Some((length - i32::from(!unsigned) - i32::from(scale > 0), scale)))
+        }
+        Wire::MYSQL_TYPE_DATE => SqlType::Date,
+        Wire::MYSQL_TYPE_TIME => SqlType::Time,
+        Wire::MYSQL_TYPE_DATETIME | Wire::MYSQL_TYPE_TIMESTAMP => SqlType::WallClock,
+        Wire::MYSQL_TYPE_JSON | Wire::MYSQL_TYPE_NULL => SqlType::Text,
+        _ if column.character_set() == BINARY => SqlType::Bytes,
+        _ => SqlType::Text,
+    }
+}
+
+pub(super) fn cells(row: Row) -> Vec<Cell> {
+    let columns = row.columns();
+    let values = row.unwrap_raw().into_iter().map(|value| value.unwrap_or(Value::NULL));
+    values.zip(columns.iter()).map(|(value, column)| cell(value, sql_type(column))).collect()
+}
+
+fn cell(value: Value, type_: SqlType) -> Cell {
+    match value {
+        Value::NULL => Cell::Null,
+        Value::Int(number) => Cell::Int(number),
+        Value::UInt(number) => {
+            number.try_into().map_or_else(|_| Cell::Text(number.to_string().into()), Cell::Int)
+        }
+        Value::Float(number) => Cell::Float32(number.to_bits()),
+        Value::Double(number) => Cell::Float64(number.to_bits()),
+        Value::Bytes(bytes) => match type_ {
+            SqlType::Int8 => Cell::Int((bytes != [0]).into()),
+            SqlType::Bytes => Cell::Bytes(bytes.into()),
+            _ => Cell::Text(Str::copy(&String::from_utf8_lossy(&bytes))),
+        },
+        Value::Date(year, month, day, hour, minute, second, us) => {
+            // A date that is none, such as 0000-00-00, stands for an unknown one.
+            let Ok(midnight) = DateTime::new(
+                year.cast_signed(),
+                month.cast_signed(),
+                day.cast_signed(),
+                0,
+                0,
+                0,
+                0,
+            ) else {
+                return Cell::Null;
+            };
+            let midnight_us = time::from_civil(midnight);
+            match type_ {
+                SqlType::Date => Cell::Date((midnight_us / DAY_US) as i32),
+                _ => Cell::WallClock(midnight_us + time_us(hour, minute, second, us)),
+            }
+        }
+        Value::Time(negative, days, hour, minute, second, us) => {
+            let us = i64::from(days)
+                .saturating_mul(DAY_US)
+                .saturating_add(time_us(hour, minute, second, us));
+            Cell::Time(if negative { -us } else { us })
+        }
+    }
+}
+
+fn time_us(hour: u8, minute: u8, second: u8, us: u32) -> i64 {
+    ((i64::from(hour) * 60 + i64::from(minute)) * 60 + i64::from(second)) * SECOND_US
+        + i64::from(us)
+}
+
+pub(super) fn parameters<'a>(cells: impl Iterator<Item = &'a Cell>) -> Result<Params, Failure> {
+    let values: Option<Vec<Value>> = cells.map(parameter).collect();
+    let unfit = "MySQL has no arrays, no NaN or infinity, and no years outside 0 to 9999";
+    values.map(Params::from).ok_or_else(|| Failure::Row(unfit.to_owned()))
+}
+
+fn parameter(cell: &Cell) -> Option<Value> {
+    Some(match cell {
+        Cell::Null => Value::NULL,
+        Cell::Boolean(value) => Value::Int((*value).into()),
+        Cell::Int(number) => Value::Int(*number),
+        Cell::Float32(bits) => {
+            Value::Float(Some(f32::from_bits(*bits)).filter(|number| number.is_finite())?)
+        }
+        Cell::Float64(bits) => {
+            Value::Double(Some(f64::from_bits(*bits)).filter(|number| number.is_finite())?)
+        }
+        Cell::Text(text) => Value::Bytes(text.as_bytes().to_vec()),
+        Cell::Bytes(bytes) => Value::Bytes(bytes.to_vec()),
+        Cell::Date(days) => moment(i64::from(*days).checked_mul(DAY_US)?)?,
+        Cell::WallClock(us) | Cell::Instant(us) => moment(*us)?,
+        Cell::Time(us) => {
+            let Value::Date(.., hour, minute, second, rest_us) = moment(us.abs() % DAY_US)? else {
+                return None;
+            };
+            Value::Time(
+                *us < 0,
+                (us.abs() / DAY_US).try_into().ok()?,
+                hour,
+                minute,
+                second,
+                rest_us,
+            )
+        }
+        Cell::Array(_) => return None,
+    })
+}
+
+fn moment(us: i64) -> Option<Value> {
+    let at = time::civil(us)?;
+    let [month, day, hour, minute, second] =
+        [at.month(), at.day(), at.hour(), at.minute(), at.second()].map(i8::cast_unsigned);
+    let us = at.subsec_nanosecond().cast_unsigned() / 1000;
+    Some(Value::Date(at.year().try_into().ok()?, month, day, hour, minute, second, us))
+}

@@ -1,0 +1,86 @@
+//! PostgreSQL.
+
+mod certificates;
+mod open_work;
+mod session;
+mod tls;
+mod wire;
+
+use std::fmt::Write;
+
+use super::{Answer, Dialect, Purpose, Session};
+use crate::cell::SqlType;
+use crate::url::Url;
+
+/// PostgreSQL cuts longer names off without an error, so that two could become one.
+const MAX_NAME_BYTES: usize = 63;
+
+#[derive(Debug)]
+pub(super) struct Postgres;
+
+impl Dialect for Postgres {
+    fn connect<'a>(&self, url: &'a Url, purpose: Purpose) -> Answer<'a, Box<dyn Session>> {
+        Box::pin(session::connect(url, purpose))
+    }
+
+    fn quote(&self, name: &str) -> String {
+        format!("\"{}\"", name.replace('"', "\"\""))
+    }
+
+    fn fold(&self, name: &str) -> String {
+        name.to_ascii_lowercase()
+    }
+
+    fn takes_name(&self, name: &str) -> bool {
+        (1..=MAX_NAME_BYTES).contains(&name.len()) && !name.contains('\0')
+    }
+
+    fn placeholder(&self, sql: &mut String, number: usize) {
+        let _ = write!(sql, "${number}");
+    }
+
+    fn readable(&self, expression: String, type_: SqlType) -> String {
+        match type_ {
+            SqlType::Text | SqlType::Decimal(_) => expression + "::text",
+            _ => expression,
+        }
+    }
+
+    fn column_type(&self, type_: SqlType, _is_key: bool, is_array: bool) -> Option<String> {
+        let name = match type_ {
+            SqlType::Boolean => "BOOLEAN",
+            SqlType::Int8 | SqlType::Int16 => "SMALLINT",
+            SqlType::Int32 => "INT",
+            SqlType::Int64 => "BIGINT",
+            SqlType::Float32 => "REAL",
+            SqlType::Float64 => "DOUBLE PRECISION",
+            SqlType::Decimal(_) => "DECIMAL",
+            SqlType::Text => "TEXT",
+            SqlType::Bytes => "BYTEA",
+            SqlType::Date => "DATE",
+            SqlType::Time => "TIME",
+            SqlType::WallClock => "TIMESTAMP",
+            SqlType::Instant => "TIMESTAMPTZ",
+        };
+        Some(format!("{name}{}", if is_array { "[]" } else { "" }))
+    }
+
+    fn upsert(&self, keys: &[String], others: &[String]) -> String {
+        let set: Vec<String> =
+            others.iter().map(|name| format!("{name}=EXCLUDED.{name}")).collect();
+        let action = if set.is_empty() { "NOTHING" } else { "UPDATE SET " };
+        format!("ON CONFLICT ({}) DO {action}{}", keys.join(","), set.join(","))
+    }
+
+    fn list_tables(&self) -> &'static str {
+        "SELECT current_database()::text, n.nspname::text, c.relname::text,
+                CASE c.relkind WHEN 'r' THEN 'TABLE' WHEN 'p' THEN 'PARTITIONED TABLE' WHEN 'v' THEN 'VIEW'
+                               WHEN 'm' THEN 'MATERIALIZED VIEW' ELSE 'FOREIGN TABLE' END
+         FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+         WHERE c.relkind IN ('r', 'p', 'v', 'm', 'f') AND n.nspname !~ '^pg_' AND n.nspname <> 'information_schema'"
+    }
+
+    fn clock(&self) -> &'static str {
+        "SELECT now()"
+    }
+}

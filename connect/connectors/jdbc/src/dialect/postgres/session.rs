@@ -1,0 +1,140 @@
+//! A connection to PostgreSQL.
+
+use std::collections::HashMap;
+use std::error::Error as _;
+
+use futures_util::StreamExt;
+use futures_util::future::BoxFuture;
+use tokio_postgres::config::SslMode;
+use tokio_postgres::{Client, Config, Statement};
+use tokio_util::task::AbortOnDropHandle;
+
+use super::{open_work, tls, wire};
+use crate::cell::{Cell, Column};
+use crate::dialect::{
+    Answer, KEEPALIVE, MAX_STATEMENTS, OpenWork, Purpose, READER, Rows, Session, Watch,
+};
+use crate::error::Failure;
+use crate::url::{TlsMode, Url};
+
+/// For each column of a table: its name, whether it is `NOT NULL`, and whether a sequence numbers it.
+const ATTRIBUTES: &str = "
+    SELECT a.attname::text, a.attnotnull, a.attidentity <> '' OR coalesce(pg_get_expr(d.adbin, d.adrelid) LIKE 'nextval(%', false)
+    FROM pg_attribute a LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
+    WHERE a.attrelid = $1::text::regclass AND a.attnum > 0";
+
+struct Connection {
+    client: Client,
+    statements: HashMap<String, Statement>,
+    /// Moves the bytes. Dropping it closes the socket, also in the middle of a result.
+    socket: AbortOnDropHandle<Result<(), tokio_postgres::Error>>,
+}
+
+pub(super) async fn connect(url: &Url, purpose: Purpose) -> Result<Box<dyn Session>, Failure> {
+    let mut config = Config::new();
+    config
+        .host(&url.host)
+        .port(url.port)
+        .keepalives_idle(KEEPALIVE)
+        .tcp_user_timeout(4 * KEEPALIVE);
+    config.user(url.user.as_deref().unwrap_or_default());
+    config.application_name(match (purpose, &url.application) {
+        (Purpose::Read, None) => READER.to_owned(),
+        (Purpose::Read, Some(name)) => format!("{READER} {name}"),
+        (Purpose::Write, name) => name.as_deref().unwrap_or("vltava-jdbc-sink").to_owned(),
+    });
+    config.ssl_mode(match url.tls.mode {
+        TlsMode::Disable => SslMode::Disable,
+        TlsMode::Prefer => SslMode::Prefer,
+        _ => SslMode::Require,
+    });
+    if let Some(database) = &url.database {
+        config.dbname(database);
+    }
+    if let Some(password) = &url.password {
+        config.password(&password.0);
+    }
+    if let Some(schema) = &url.current_schema {
+        let escaped: String = schema.chars().flat_map(|c| ['\\', c]).collect();
+        config.options(format!("-c search_path={escaped}"));
+    }
+    let (client, socket) = config.connect(tls::Connector::new(url)?).await.map_err(failure)?;
+    let socket = AbortOnDropHandle::new(tokio::spawn(socket));
+    Ok(Box::new(Connection { client, statements: HashMap::new(), socket }))
+}
+
+impl Session for Connection {
+    fn run<'a>(&'a mut self, sql: &'a str) -> Answer<'a, ()> {
+        Box::pin(async move { self.client.batch_execute(sql).await.map_err(failure) })
+    }
+
+    fn execute<'a>(&'a mut self, sql: &'a str, parameters: &'a [&'a Cell]) -> Answer<'a, ()> {
+        Box::pin(async move {
+            if !self.statements.contains_key(sql) {
+                if self.statements.len() >= MAX_STATEMENTS {
+                    self.statements.clear();
+                }
+                let statement = self.client.prepare(sql).await.map_err(failure)?;
+                self.statements.insert(sql.to_owned(), statement);
+            }
+            self.client
+                .execute_raw(&self.statements[sql], parameters)
+                .await
+                .map(drop)
+                .map_err(failure)
+        })
+    }
+
+    fn query<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> Answer<'a, Rows<'a>> {
+        Box::pin(async move {
+            let rows = self.client.query_raw(sql, parameters).await.map_err(failure)?;
+            Ok(rows.map(|row| row.and_then(|row| wire::cells(&row)).map_err(failure)).boxed())
+        })
+    }
+
+    fn columns<'a>(&'a mut self, from: &'a str, is_table: bool) -> Answer<'a, Vec<Column>> {
+        Box::pin(async move {
+            // Prepared statements have the types that the columns had before.
+            self.statements.clear();
+            let all =
+                self.client.prepare(&format!("SELECT * FROM {from} t")).await.map_err(failure)?;
+            let mut columns: Vec<Column> = all.columns().iter().map(wire::column).collect();
+            if is_table {
+                for row in self.rows(ATTRIBUTES, &[Cell::Text(from.to_owned().into())]).await? {
+                    if let [Cell::Text(name), Cell::Boolean(required), Cell::Boolean(numbered)] =
+                        &row[..]
+                        && let Some(column) = columns.iter_mut().find(|column| *name == column.name)
+                    {
+                        (column.nullable, column.numbered) = (!required, *numbered);
+                    }
+                }
+            }
+            Ok(columns)
+        })
+    }
+
+    fn open_work(&mut self, watch: Watch) -> Answer<'_, OpenWork> {
+        Box::pin(open_work::list(self, watch))
+    }
+
+    fn close(self: Box<Self>) -> BoxFuture<'static, ()> {
+        let Connection { client, socket, .. } = *self;
+        drop(client);
+        Box::pin(async move { drop(socket.await) })
+    }
+}
+
+/// Leaves out the error's detail, which quotes the whole row.
+fn failure(error: tokio_postgres::Error) -> Failure {
+    let Some(server) = error.as_db_error() else {
+        let cause = error.source().map(|cause| format!(": {cause}")).unwrap_or_default();
+        return Failure::Passing(format!("{error}{cause}"));
+    };
+    let (code, message) = (server.code().code(), server.message().to_owned());
+    match (code, code.get(..2)) {
+        ("42P01", _) => Failure::NoTable(message),
+        // A trigger's exception, a value too large for its index, a key twice in a statement; data, constraints, a view's check.
+        ("P0001" | "54000" | "21000", _) | (_, Some("22" | "23" | "44")) => Failure::Row(message),
+        _ => Failure::Passing(message),
+    }
+}

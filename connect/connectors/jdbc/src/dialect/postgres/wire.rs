@@ -1,0 +1,162 @@
+//! Cells on PostgreSQL's wire. Results are binary. Parameters are text, so that the server reads a string as whatever its column
+//! is: a UUID, JSON, an enum.
+
+use std::error::Error;
+use std::fmt::Write;
+
+use bytes::{BufMut, Bytes, BytesMut};
+use protocol::Str;
+use tokio_postgres::Row;
+use tokio_postgres::types::{Format, FromSql, IsNull, ToSql, Type, to_sql_checked};
+
+use crate::cell::{Cell, Column, SqlType};
+use crate::time::{self, DAY_US};
+
+type WireResult<T> = Result<T, Box<dyn Error + Sync + Send>>;
+
+/// PostgreSQL counts from 2000-01-01.
+const EPOCH_DAYS: i32 = 10_957;
+
+pub(super) fn column(column: &tokio_postgres::Column) -> Column {
+    let type_ = match *column.type_() {
+        Type::BOOL => SqlType::Boolean,
+        Type::INT2 => SqlType::Int16,
+        Type::INT4 => SqlType::Int32,
+        Type::INT8 | Type::OID => SqlType::Int64,
+        Type::FLOAT4 => SqlType::Float32,
+        Type::FLOAT8 => SqlType::Float64,
+        Type::NUMERIC => SqlType::Decimal(precision_and_scale(column.type_modifier())),
+        Type::BYTEA => SqlType::Bytes,
+        Type::DATE => SqlType::Date,
+        Type::TIME => SqlType::Time,
+        Type::TIMESTAMP => SqlType::WallClock,
+        Type::TIMESTAMPTZ => SqlType::Instant,
+        _ => SqlType::Text,
+    };
+    Column { name: column.name().to_owned(), type_, nullable: true, numbered: false }
+}
+
+/// After 4 is taken off, the upper half is the precision and the lowest 11 bits are the scale, with a sign.
+fn precision_and_scale(modifier: i32) -> Option<(i32, i32)> {
+    (modifier >= 4).then(|| ((modifier - 4) >> 16, (modifier - 4) << 21 >> 21))
+}
+
+pub(super) fn cells(row: &Row) -> Result<Vec<Cell>, tokio_postgres::Error> {
+    (0..row.len()).map(|at| row.try_get(at)).collect()
+}
+
+impl FromSql<'_> for Cell {
+    fn from_sql(type_: &Type, raw: &[u8]) -> WireResult<Cell> {
+        let int32 = || raw.try_into().map(i32::from_be_bytes);
+        let int64 = || raw.try_into().map(i64::from_be_bytes);
+        let since_1970 = |us: i64| us.saturating_add(i64::from(EPOCH_DAYS) * DAY_US);
+        Ok(match *type_ {
+            Type::BOOL => Cell::Boolean(raw != [0]),
+            Type::INT2 => Cell::Int(i16::from_be_bytes(raw.try_into()?).into()),
+            Type::INT4 => Cell::Int(int32()?.into()),
+            Type::OID => Cell::Int(int32()?.cast_unsigned().into()),
+            Type::INT8 => Cell::Int(int64()?),
+            Type::FLOAT4 => Cell::Float32(int32()?.cast_unsigned()),
+            Type::FLOAT8 => Cell::Float64(int64()?.cast_unsigned()),
+            Type::TEXT => Cell::Text(Str::copy(std::str::from_utf8(raw)?)),
+            Type::BYTEA => Cell::Bytes(Bytes::copy_from_slice(raw)),
+            Type::DATE => Cell::Date(int32()?.saturating_add(EPOCH_DAYS)),
+            Type::TIME => Cell::Time(int64()?),
+            Type::TIMESTAMP => Cell::WallClock(since_1970(int64()?)),
+            Type::TIMESTAMPTZ => Cell::Instant(since_1970(int64()?)),
+            _ => return Err(format!("the column's type has changed to {type_}").into()),
+        })
+    }
+
+    fn from_sql_null(_: &Type) -> WireResult<Cell> {
+        Ok(Cell::Null)
+    }
+
+    fn accepts(_: &Type) -> bool {
+        true
+    }
+}
+
+impl ToSql for Cell {
+    fn to_sql(&self, _: &Type, out: &mut BytesMut) -> WireResult<IsNull> {
+        if *self == Cell::Null {
+            return Ok(IsNull::Yes);
+        }
+        write_text(self, out)?;
+        Ok(IsNull::No)
+    }
+
+    fn accepts(_: &Type) -> bool {
+        true
+    }
+
+    fn encode_format(&self, _: &Type) -> Format {
+        Format::Text
+    }
+
+    to_sql_checked!();
+}
+
+fn write_text(cell: &Cell, out: &mut BytesMut) -> std::fmt::Result {
+    match cell {
+        Cell::Null => out.write_str("NULL"),
+        Cell::Boolean(value) => write!(out, "{value}"),
+        Cell::Int(value) => write!(out, "{value}"),
+        Cell::Float32(bits) => write!(out, "{}", f32::from_bits(*bits)),
+        Cell::Float64(bits) => write!(out, "{}", f64::from_bits(*bits)),
+        Cell::Text(text) => out.write_str(text),
+        Cell::Bytes(bytes) => {
+            let digit = |half: u8| b"0123456789abcdef"[usize::from(half)];
+            out.put_slice(b"\\x");
+            out.extend(bytes.iter().flat_map(|byte| [digit(byte >> 4), digit(byte & 15)]));
+            Ok(())
+        }
+        Cell::Date(days) => write_moment(i64::from(*days).saturating_mul(DAY_US), None, out),
+        Cell::WallClock(us) => write_moment(*us, Some(""), out),
+        Cell::Instant(us) => write_moment(*us, Some("+00"), out),
+        Cell::Time(us) => {
+            let (minutes, us) = (us / 60_000_000, us % 60_000_000);
+            write!(
+                out,
+                "{}:{:02}:{:02}.{:06}",
+                minutes / 60,
+                minutes % 60,
+                us / 1_000_000,
+                us % 1_000_000
+            )
+        }
+        Cell::Array(items) => write_array(items, out),
+    }
+}
+
+/// A date, with its time where `zone` is given.
+fn write_moment(us: i64, zone: Option<&str>, out: &mut BytesMut) -> std::fmt::Result {
+    let Some(at) = time::civil(us) else {
+        return out.write_str(if us < 0 { "-infinity" } else { "infinity" });
+    };
+    let (year, era) = if at.year() > 0 { (at.year(), "") } else { (1 - at.year(), " BC") };
+    write!(out, "{year:04}-{:02}-{:02}", at.month(), at.day())?;
+    if let Some(zone) = zone {
+        write!(out, " {}{zone}", at.time())?;
+    }
+    out.write_str(era)
+}
+
+fn write_array(items: &[Cell], out: &mut BytesMut) -> std::fmt::Result {
+    out.put_u8(b'{');
+    let mut text = BytesMut::new();
+    for (at, item) in items.iter().enumerate() {
+        out.put_slice(if at == 0 { b"" } else { b"," });
+        let quote: &[u8] = if *item == Cell::Null { b"" } else { b"\"" };
+        write_text(item, &mut text)?;
+        out.put_slice(quote);
+        for byte in text.split() {
+            if matches!(byte, b'"' | b'\\') {
+                out.put_u8(b'\\');
+            }
+            out.put_u8(byte);
+        }
+        out.put_slice(quote);
+    }
+    out.write_char('}')
+}

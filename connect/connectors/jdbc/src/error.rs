@@ -1,0 +1,55 @@
+//! What can go wrong with a database, told apart by what the connectors do about it.
+
+/// A failure with its message for people, which has no password in it.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum Failure {
+    /// The table is not there.
+    #[error("{0}")]
+    NoTable(String),
+    /// One row is at fault: a value does not fit its column, or breaks a constraint.
+    #[error("{0}")]
+    Row(String),
+    /// The configuration does not fit the database, so that trying again is of no use.
+    #[error("{0}")]
+    Config(String),
+    /// Anything else, such as a lost connection, a deadlock or a missing privilege: it may pass.
+    #[error("{0}")]
+    Passing(String),
+}
+
+impl Failure {
+    /// The same failure, with what was tried before its message.
+    pub(crate) fn during(mut self, what: impl std::fmt::Display) -> Failure {
+        let (Failure::NoTable(message)
+        | Failure::Row(message)
+        | Failure::Config(message)
+        | Failure::Passing(message)) = &mut self;
+        *message = format!("failed to {what}: {message}");
+        self
+    }
+}
+
+/// A key of the configuration, and what is wrong with its value.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{key}: {message}")]
+pub(crate) struct Problem {
+    pub(crate) key: String,
+    pub(crate) message: String,
+}
+
+impl Problem {
+    pub(crate) fn new(key: &str, message: impl ToString) -> Problem {
+        Problem { key: key.to_owned(), message: message.to_string() }
+    }
+
+    /// What `validate` and `validate_live` answer.
+    pub(crate) fn list<T>(checked: Result<T, Problem>) -> Vec<(String, String)> {
+        checked.err().map(|problem| (problem.key, problem.message)).into_iter().collect()
+    }
+}
+
+impl From<Problem> for connect_api::ConnectError {
+    fn from(problem: Problem) -> Self {
+        Self::fatal(problem.to_string())
+    }
+}

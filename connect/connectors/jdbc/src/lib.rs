@@ -1,0 +1,49 @@
+//! The JDBC source and sink connectors, for PostgreSQL, MySQL and MariaDB.
+//!
+//! They take the class names, configuration keys, `jdbc:` URLs and offsets of Confluent's connectors, and speak the databases' own
+//! protocols. The crate must not know the worker, REST or Kafka's protocol.
+//!
+//! * `source`: tables or a query become records.
+//! * `sink`: records become rows.
+//! * `dialect`: all that differs between databases; nothing else knows a driver.
+//! * `database`, `url`, `keys`: which database, and how to get in.
+//! * `cell`, `table`, `time`, `error`: what these exchange.
+//!
+//! Invariants:
+//! * An identifier reaches SQL only through `Dialect::quote`, and a value only as a parameter.
+//! * No error, log line or `Debug` output has a password, or the text of a URL.
+//! * A source's offset never passes a row that has not been delivered, or that an open transaction may still commit.
+//! * When a sink's `put` has returned, each record is committed or reported.
+
+mod cell;
+mod database;
+mod dialect;
+mod error;
+mod keys;
+mod sink;
+mod source;
+mod table;
+mod time;
+mod url;
+
+use connect_api::Plugin;
+
+pub use sink::JdbcSinkConnector;
+pub use source::JdbcSourceConnector;
+
+/// The two connectors, by their class names.
+pub fn plugins() -> Vec<Plugin> {
+    vec![
+        Plugin::Source("io.confluent.connect.jdbc.JdbcSourceConnector", || {
+            Box::new(JdbcSourceConnector::default())
+        }),
+        Plugin::Sink("io.confluent.connect.jdbc.JdbcSinkConnector", || Box::new(JdbcSinkConnector)),
+    ]
+}
+
+/// Property tests that are quick, and the same in each run.
+#[cfg(test)]
+fn seeded() -> proptest::test_runner::Config {
+    let rng_seed = proptest::test_runner::RngSeed::Fixed(1);
+    proptest::test_runner::Config { rng_seed, failure_persistence: None, ..Default::default() }
+}

@@ -1,0 +1,180 @@
+//! Fits layouts to the tables, which it creates and adds columns to where it may. None of this is within a transaction: MySQL would
+//! commit it.
+
+use std::sync::Arc;
+
+use connect_api::{ConnectRecord, DataError, Schema};
+use protocol::Str;
+
+use super::field::Field;
+use super::keys::{CREATE, EVOLVE};
+use super::layout::Layout;
+use super::settings::{Action, Settings};
+use crate::cell::{Column, SqlType, find_column};
+use crate::dialect::Session;
+use crate::error::Failure;
+use crate::table::TableName;
+
+/// Most layouts that are remembered; the one that was used longest ago makes room.
+const MAX_LAYOUTS: usize = 1024;
+
+/// How a kind of record is written; none when it has nothing to do. An error is the fault of the records, not of the database.
+pub(super) type Fitted = Result<Option<Arc<Layout>>, DataError>;
+
+#[derive(Debug)]
+struct Known {
+    topic: Str,
+    key: Option<Schema>,
+    value: Option<Schema>,
+    is_null: bool,
+    fitted: Fitted,
+}
+
+/// The one used last is last.
+#[derive(Debug, Default)]
+pub(super) struct Catalog(Vec<Known>);
+
+impl Catalog {
+    pub(super) async fn layout(
+        &mut self,
+        settings: &Settings,
+        session: &mut dyn Session,
+        record: &ConnectRecord,
+    ) -> Result<Fitted, Failure> {
+        let ConnectRecord { topic, key, value, .. } = record;
+        let is_null = value.value.is_null();
+        let found = self.0.iter().rposition(|known| {
+            known.topic == *topic
+                && known.is_null == is_null
+                && known.value == value.schema
+                && known.key == key.schema
+        });
+        let known = match found {
+            Some(at) => self.0.remove(at),
+            None => {
+                let fitted = match Layout::new(settings, record) {
+                    Ok(layout) => fit(settings, session, layout).await?,
+                    Err(error) => Err(error),
+                };
+                // A table may have come, in which deletes have something to do.
+                self.0.retain(|known| !matches!(known.fitted, Ok(None)));
+                Known {
+                    topic: topic.clone(),
+                    key: key.schema.clone(),
+                    value: value.schema.clone(),
+                    is_null,
+                    fitted,
+                }
+            }
+        };
+        if self.0.len() >= MAX_LAYOUTS {
+            self.0.remove(0);
+        }
+        let fitted = known.fitted.clone();
+        self.0.push(known);
+        Ok(fitted)
+    }
+
+    /// Forgets what a table lacked: somebody may have added it since.
+    pub(super) fn forget_lacks(&mut self) {
+        self.0.retain(|known| matches!(known.fitted, Ok(Some(_))));
+    }
+}
+
+pub(super) async fn columns(
+    settings: &Settings,
+    session: &mut dyn Session,
+    table: &TableName,
+) -> Result<Vec<Column>, Failure> {
+    match session.columns(&settings.database.dialect.table(table), false).await {
+        Err(Failure::NoTable(_)) => Err(Failure::NoTable(format!(
+            "there is no table {table}; create it, or set {CREATE} to true"
+        ))),
+        columns => {
+            columns.map_err(|failure| failure.during(format_args!("read the columns of {table}")))
+        }
+    }
+}
+
+async fn fit(
+    settings: &Settings,
+    session: &mut dyn Session,
+    mut layout: Layout,
+) -> Result<Fitted, Failure> {
+    if let Err(error) = layout.check_names() {
+        return Ok(Err(error));
+    }
+    let table = &layout.table;
+    let mut existing = match columns(settings, session, table).await {
+        // A table that is made of a key alone would lack the other columns.
+        Err(Failure::NoTable(_)) if settings.auto_create && layout.action == Action::Delete => {
+            return Ok(Ok(None));
+        }
+        Err(Failure::NoTable(_)) if settings.auto_create => {
+            change(settings, session, table, create(settings, &layout)).await?
+        }
+        columns => columns?,
+    };
+    let lacks = |field: &&Field| find_column(&existing, &field.name).is_none();
+    let lacking: Vec<&Field> = layout.fields[layout.keys..].iter().filter(lacks).collect();
+    if settings.auto_evolve && !lacking.is_empty() {
+        existing = change(settings, session, table, evolve(settings, table, &lacking)).await?;
+    }
+    for (at, field) in layout.fields.iter_mut().enumerate() {
+        let Some(column) = find_column(&existing, &field.name).map(|at| &existing[at]) else {
+            let or =
+                if at < layout.keys { String::new() } else { format!(", or set {EVOLVE} to true") };
+            return Ok(Err(DataError::new(format!(
+                "the table {table} has no column {}; add it{or}",
+                field.name
+            ))));
+        };
+        field.name.clone_from(&column.name);
+        // The type of an array's items is not known; PostgreSQL takes an instant for both kinds of timestamp.
+        field.column_type = if field.is_array { SqlType::Instant } else { column.type_ };
+    }
+    Ok(layout.check_names().map(|()| Some(Arc::new(layout))))
+}
+
+/// Gives the columns afterwards. When another task makes the same change at the same time, this one may fail and is tried again.
+async fn change(
+    settings: &Settings,
+    session: &mut dyn Session,
+    table: &TableName,
+    sql: String,
+) -> Result<Vec<Column>, Failure> {
+    tracing::info!(%table, sql, "changing the database for new fields");
+    let changed = session.run(&sql).await;
+    changed.map_err(|failure| failure.during(format_args!("create or alter the table {table}")))?;
+    columns(settings, session, table).await
+}
+
+fn definition(settings: &Settings, field: &Field, is_key: bool) -> String {
+    let dialect = settings.database.dialect;
+    let type_ = dialect.column_type(field.type_, is_key, field.is_array).unwrap_or_default();
+    format!("{} {type_}", dialect.quote(&field.name))
+}
+
+fn create(settings: &Settings, layout: &Layout) -> String {
+    let dialect = settings.database.dialect;
+    let column = |(at, field): (usize, &Field)| {
+        let is_key = at < layout.keys;
+        definition(settings, field, is_key)
+            + if is_key || !field.is_optional { " NOT NULL" } else { "" }
+    };
+    let mut parts: Vec<String> = layout.fields.iter().enumerate().map(column).collect();
+    if layout.keys > 0 {
+        let keys: Vec<String> =
+            layout.fields[..layout.keys].iter().map(|key| dialect.quote(&key.name)).collect();
+        parts.push(format!("PRIMARY KEY ({})", keys.join(", ")));
+    }
+    format!("CREATE TABLE IF NOT EXISTS {} ({})", dialect.table(&layout.table), parts.join(", "))
+}
+
+fn evolve(settings: &Settings, table: &TableName, fields: &[&Field]) -> String {
+    let added: Vec<String> = fields
+        .iter()
+        .map(|field| format!("ADD COLUMN {}", definition(settings, field, false)))
+        .collect();
+    format!("ALTER TABLE {} {}", settings.database.dialect.table(table), added.join(", "))
+}

@@ -1,0 +1,78 @@
+//! The configuration keys of the sink.
+
+use connect_api::config::{ConfigDef, ConfigType};
+
+use crate::keys::{MAX_BATCH_ROWS, MAX_NUMBER, define, flag, missing, number, optional, text};
+
+pub(super) const INSERT_MODE: &str = "insert.mode";
+pub(super) const DELETE: &str = "delete.enabled";
+pub(super) const TABLE: &str = "table.name.format";
+pub(super) const PK_MODE: &str = "pk.mode";
+pub(super) const PK_FIELDS: &str = "pk.fields";
+pub(super) const WHITELIST: &str = "fields.whitelist";
+pub(super) const CREATE: &str = "auto.create";
+pub(super) const EVOLVE: &str = "auto.evolve";
+pub(super) const DEFAULTS: &str = "replace.null.with.default";
+pub(super) const BATCH: &str = "batch.size";
+pub(super) const RETRIES: &str = "max.retries";
+pub(super) const RETRY_BACKOFF: &str = "retry.backoff.ms";
+
+pub(super) fn def() -> ConfigDef {
+    define([
+        text(INSERT_MODE, "insert", "`insert`, `upsert` or `update`."),
+        flag(
+            DELETE,
+            false,
+            "Whether a record without a value deletes its row. It needs `pk.mode=record_key`.",
+        ),
+        text(
+            TABLE,
+            "${topic}",
+            "The table, as `name` or `schema.name`. Within double quotes, a dot is part of the name.",
+        ),
+        text(
+            "table.types",
+            "TABLE",
+            "Differs: whatever has the name is written to, also a view or a partitioned table.",
+        ),
+        text(
+            PK_MODE,
+            "none",
+            "Where the primary key comes from: `none`, `kafka`, `record_key` or `record_value`.",
+        ),
+        optional(
+            PK_FIELDS,
+            ConfigType::List,
+            "The key's fields, by default all; the column of a primitive key; or the three columns of `kafka`.",
+        ),
+        optional(WHITELIST, ConfigType::List, "The value's fields to write, by default all."),
+        flag(
+            CREATE,
+            false,
+            "Whether to create a missing table. Differs: columns get no `DEFAULT`; MySQL's text and bytes are `LONGTEXT` and `LONGBLOB`.",
+        ),
+        flag(
+            EVOLVE,
+            false,
+            "Whether to add missing columns. Differs: also for required fields; rows that were there have null in them.",
+        ),
+        flag(DEFAULTS, true, "Whether a null field is written as its schema's default."),
+        number(BATCH, 3000, (0, MAX_BATCH_ROWS), "Most records in a transaction."),
+        number(
+            RETRIES,
+            10,
+            (0, MAX_NUMBER),
+            "How often a failed write is tried again before the task fails. Differs: a refused row is reported at once.",
+        ),
+        number(RETRY_BACKOFF, 3000, (0, MAX_NUMBER), "The wait before that."),
+        flag(
+            "trim.sensitive.log",
+            false,
+            "Differs: errors never quote a statement or a whole row; the server's message may name one value.",
+        ),
+        missing("date.timezone", "a date is the same in each zone."),
+        missing("timestamp.fields.list", "use the transformation `TimestampConverter`."),
+        missing("timestamp.precision.mode", "use the transformation `TimestampConverter`."),
+        missing("string.output.value.column.name", "use the transformation `HoistField`."),
+    ])
+}

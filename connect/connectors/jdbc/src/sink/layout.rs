@@ -1,0 +1,149 @@
+//! Which fields of a record are written to which table. It is worked out once for a topic and its schemas.
+
+use std::collections::HashSet;
+
+use connect_api::{ConnectRecord, DataError, Schema, SinkRecord, Type};
+
+use super::field::{Field, Place};
+use super::keys::{DELETE, PK_FIELDS, PK_MODE, WHITELIST};
+use super::settings::{Action, KeyMode, Settings};
+use crate::cell::Cell;
+use crate::table::TableName;
+
+#[derive(Debug)]
+pub(super) struct Layout {
+    pub(super) table: TableName,
+    pub(super) action: Action,
+    /// Those of the primary key come first.
+    pub(super) fields: Vec<Field>,
+    pub(super) keys: usize,
+}
+
+impl Layout {
+    pub(super) fn new(settings: &Settings, record: &ConnectRecord) -> Result<Layout, DataError> {
+        let is_delete = record.value.value.is_null();
+        if is_delete && !settings.deletes {
+            return Err(DataError::new(format!(
+                "the record has no value; set {DELETE} to true if it is to delete its row"
+            )));
+        }
+        let mut fields = key_fields(settings, record)?;
+        let keys = fields.len();
+        if !is_delete {
+            for (at, field) in
+                structure("value", record.value.schema.as_ref())?.fields().iter().enumerate()
+            {
+                let is_wanted =
+                    settings.whitelist.is_empty() || settings.whitelist.contains(&field.name);
+                let is_key = || {
+                    settings
+                        .name(&field.name)
+                        .is_ok_and(|name| fields[..keys].iter().any(|key| key.name == name))
+                };
+                if is_wanted && !is_key() {
+                    fields.push(Field::new(
+                        settings,
+                        &field.name,
+                        &field.schema,
+                        Place::InValue(at),
+                    )?);
+                }
+            }
+        }
+        let action = if is_delete { Action::Delete } else { settings.action };
+        if fields.len() == if action == Action::Update { keys } else { 0 } {
+            return Err(DataError::new(format!(
+                "the record has no field to write; see {WHITELIST} and {PK_FIELDS}"
+            )));
+        }
+        Ok(Layout { table: settings.table(&record.topic)?, action, fields, keys })
+    }
+
+    /// Refuses two fields for one column.
+    pub(super) fn check_names(&self) -> Result<(), DataError> {
+        let mut names = HashSet::new();
+        match self.fields.iter().find(|field| !names.insert(&field.name)) {
+            Some(field) => {
+                Err(DataError::new(format!("two fields are for the column {}", field.name)))
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// One cell for each field.
+    pub(super) fn row(
+        &self,
+        settings: &Settings,
+        record: &SinkRecord,
+    ) -> Result<Vec<Cell>, DataError> {
+        let row: Vec<Cell> = self
+            .fields
+            .iter()
+            .map(|field| field.cell(settings, record))
+            .collect::<Result<_, _>>()?;
+        match row[..self.keys].iter().position(|cell| *cell == Cell::Null) {
+            Some(at) => {
+                Err(DataError::new(format!("the key's field {} is null", self.fields[at].name)))
+            }
+            None => Ok(row),
+        }
+    }
+}
+
+fn key_fields(settings: &Settings, record: &ConnectRecord) -> Result<Vec<Field>, DataError> {
+    let names = &settings.key_fields;
+    match (settings.key_mode, &record.key.schema) {
+        (KeyMode::None, _) => Ok(Vec::new()),
+        (KeyMode::Kafka, _) => {
+            let parts = [
+                (Schema::string(), Place::Topic),
+                (Schema::int32(), Place::Partition),
+                (Schema::int64(), Place::Offset),
+            ];
+            names
+                .iter()
+                .zip(parts)
+                .map(|(name, (schema, place))| Field::new(settings, name, &schema, place))
+                .collect()
+        }
+        (KeyMode::RecordKey, Some(schema)) if schema.type_().is_primitive() => match &names[..] {
+            [name] => Ok(vec![Field::new(settings, name, schema, Place::WholeKey)?]),
+            _ => Err(DataError::new(format!(
+                "the key is a {}, so {PK_FIELDS} must name one column for it",
+                schema.type_()
+            ))),
+        },
+        (KeyMode::RecordKey, schema) => members(settings, "key", schema.as_ref(), Place::InKey),
+        (KeyMode::RecordValue, _) => {
+            members(settings, "value", record.value.schema.as_ref(), Place::InValue)
+        }
+    }
+}
+
+/// The fields of the key or value that make the primary key.
+fn members(
+    settings: &Settings,
+    part: &str,
+    schema: Option<&Schema>,
+    place: fn(usize) -> Place,
+) -> Result<Vec<Field>, DataError> {
+    let schema = structure(part, schema)?;
+    let all = || schema.fields().iter().map(|field| field.name.clone()).collect();
+    let names: Vec<String> =
+        if settings.key_fields.is_empty() { all() } else { settings.key_fields.clone() };
+    let member = |name: &String| match schema.field(name) {
+        Some((at, schema)) => Field::new(settings, name, schema, place(at)),
+        None => Err(DataError::new(format!(
+            "the {part} has no field {name}; see {PK_MODE} and {PK_FIELDS}"
+        ))),
+    };
+    names.iter().map(member).collect()
+}
+
+fn structure<'a>(part: &str, schema: Option<&'a Schema>) -> Result<&'a Schema, DataError> {
+    schema.filter(|schema| schema.type_() == Type::Struct && !schema.fields().is_empty()).ok_or_else(|| {
+        DataError::new(format!(
+            "the record's {part} is no struct with a schema; use a converter that gives schemas, such as Avro, or JSON with schemas.enable"
+        ))
+    })
+}

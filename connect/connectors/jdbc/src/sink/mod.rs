@@ -1,0 +1,78 @@
+//! `io.confluent.connect.jdbc.JdbcSinkConnector`: records become rows.
+//!
+//! ```text
+//! task (retries) ▶ writer: record ▶ layout (which fields) ▶ catalog (the table, created or evolved) ▶ change
+//!                          changes ▶ statements ▶ one transaction; halves of it where a row is refused
+//! ```
+
+mod catalog;
+mod field;
+mod keys;
+mod layout;
+mod settings;
+mod statements;
+mod task;
+mod writer;
+
+use connect_api::config::{Config, ConfigDef};
+use connect_api::{ConnectError, Connector, SinkConnector, SinkTask};
+
+use crate::error::{Failure, Problem};
+use crate::keys::URL;
+use settings::Settings;
+
+/// Writes records to tables, with as many tasks as it may have.
+#[derive(Clone, Copy, Debug)]
+pub struct JdbcSinkConnector;
+
+impl Connector for JdbcSinkConnector {
+    fn config_def(&self) -> ConfigDef {
+        keys::def()
+    }
+
+    fn validate(&self, config: &Config) -> Vec<(String, String)> {
+        Problem::list(Settings::new(config))
+    }
+
+    fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
+        Problem::list(check_live(config))
+    }
+
+    fn task_configs(&self, config: &Config, max_tasks: u32) -> Result<Vec<Config>, ConnectError> {
+        Ok(vec![config.clone(); max_tasks as usize])
+    }
+
+    fn task_class(&self) -> &'static str {
+        "io.confluent.connect.jdbc.sink.JdbcSinkTask"
+    }
+}
+
+impl SinkConnector for JdbcSinkConnector {
+    fn task(&self) -> Box<dyn SinkTask> {
+        Box::new(task::JdbcSinkTask::default())
+    }
+}
+
+/// The database lets the user in, and has the tables that are not to be created.
+fn check_live(config: &Config) -> Result<(), Problem> {
+    let settings = Settings::new(config)?;
+    // A transformation may give a record any topic.
+    let is_routed = config.get("transforms").is_some_and(|names| !names.trim().is_empty());
+    let topics = config.get("topics").filter(|_| !is_routed && !settings.auto_create);
+    let topics = topics
+        .iter()
+        .flat_map(|topics| topics.split(','))
+        .map(str::trim)
+        .filter(|topic| !topic.is_empty());
+    let tables: Result<Vec<_>, _> = topics.map(|topic| settings.table(topic)).collect();
+    let tables = tables.map_err(|error| Problem::new(keys::TABLE, error))?;
+    let checked = settings.database.look(async |session| {
+        for table in &tables {
+            catalog::columns(&settings, session, table).await?;
+        }
+        Ok(())
+    });
+    checked.map_err(|failure| {
+        Problem::new(if let Failure::NoTable(_) = failure { keys::TABLE } else { URL }, failure)
+    })
+}

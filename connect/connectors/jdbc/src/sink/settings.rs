@@ -1,0 +1,130 @@
+//! The sink's configuration, read and checked.
+
+use std::time::Duration;
+
+use connect_api::DataError;
+use connect_api::config::Config;
+
+use super::keys::*;
+use crate::database::Database;
+use crate::dialect::Purpose;
+use crate::error::Problem;
+use crate::keys::Values;
+use crate::table::TableName;
+
+const KAFKA_COLUMNS: [&str; 3] = ["__connect_topic", "__connect_partition", "__connect_offset"];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Action {
+    Insert,
+    Upsert,
+    Update,
+    Delete,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum KeyMode {
+    None,
+    Kafka,
+    RecordKey,
+    RecordValue,
+}
+
+#[derive(Debug)]
+pub(super) struct Settings {
+    pub(super) database: Database,
+    /// What a record with a value does.
+    pub(super) action: Action,
+    pub(super) deletes: bool,
+    pub(super) key_mode: KeyMode,
+    pub(super) key_fields: Vec<String>,
+    pub(super) whitelist: Vec<String>,
+    pub(super) auto_create: bool,
+    pub(super) auto_evolve: bool,
+    pub(super) fills_defaults: bool,
+    pub(super) batch_rows: usize,
+    pub(super) retries: usize,
+    pub(super) retry_backoff: Duration,
+    table_format: String,
+}
+
+impl Settings {
+    pub(super) fn new(config: &Config) -> Result<Settings, Problem> {
+        let values = Values::read(&def(), config)?;
+        let actions =
+            [("insert", Action::Insert), ("upsert", Action::Upsert), ("update", Action::Update)];
+        let key_modes = [
+            ("none", KeyMode::None),
+            ("kafka", KeyMode::Kafka),
+            ("record_key", KeyMode::RecordKey),
+            ("record_value", KeyMode::RecordValue),
+        ];
+        let mut settings = Settings {
+            database: Database::new(&values, Purpose::Write)?,
+            action: values.choice(INSERT_MODE, &actions)?,
+            deletes: values.is_true(DELETE),
+            key_mode: values.choice(PK_MODE, &key_modes)?,
+            key_fields: values.list(PK_FIELDS),
+            whitelist: values.list(WHITELIST),
+            auto_create: values.is_true(CREATE),
+            auto_evolve: values.is_true(EVOLVE),
+            fills_defaults: values.is_true(DEFAULTS),
+            batch_rows: values.count(BATCH).max(1),
+            retries: values.count(RETRIES),
+            retry_backoff: values.duration(RETRY_BACKOFF),
+            table_format: values.text(TABLE).unwrap_or_default().to_owned(),
+        };
+        if settings.key_mode == KeyMode::Kafka && settings.key_fields.is_empty() {
+            settings.key_fields = KAFKA_COLUMNS.map(str::to_owned).into();
+        }
+        settings.check().map(|()| settings)
+    }
+
+    fn check(&self) -> Result<(), Problem> {
+        if self.deletes && self.key_mode != KeyMode::RecordKey {
+            return Err(Problem::new(DELETE, format!("deleting needs {PK_MODE}=record_key")));
+        }
+        if self.action != Action::Insert && self.key_mode == KeyMode::None {
+            return Err(Problem::new(
+                PK_MODE,
+                "an upsert or update needs a primary key; say where it comes from",
+            ));
+        }
+        if self.key_mode == KeyMode::Kafka && self.key_fields.len() != KAFKA_COLUMNS.len() {
+            return Err(Problem::new(
+                PK_FIELDS,
+                "name three columns, for the topic, the partition and the offset",
+            ));
+        }
+        self.table("topic").map(drop).map_err(|error| Problem::new(TABLE, error))
+    }
+
+    /// The table of a topic. As in Confluent's connector, a dot in the topic parts a schema from a name.
+    pub(super) fn table(&self, topic: &str) -> Result<TableName, DataError> {
+        let name = self.table_format.replace("${topic}", topic);
+        match TableName::parse_list(&name).as_deref() {
+            Some([table]) => {
+                table.parts().iter().try_for_each(|part| self.name(part).map(drop))?;
+                Ok(if self.database.unquoted {
+                    table.map(|part| self.database.dialect.fold(part))
+                } else {
+                    table.clone()
+                })
+            }
+            _ => Err(DataError::new(format!(
+                "\"{name}\" is not the name of one table; change {TABLE}"
+            ))),
+        }
+    }
+
+    /// The name that a column or table gets in the database.
+    pub(super) fn name(&self, name: &str) -> Result<String, DataError> {
+        let dialect = self.database.dialect;
+        if !dialect.takes_name(name) {
+            return Err(DataError::new(format!(
+                "the name {name:?} is too long for the database, or not allowed there"
+            )));
+        }
+        Ok(if self.database.unquoted { dialect.fold(name) } else { name.to_owned() })
+    }
+}

@@ -1,0 +1,150 @@
+//! A sink task: it commits within `put`, and counts and spaces the tries.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use connect_api::config::Config;
+use connect_api::{
+    ConnectError, ErrantRecordReporter, SinkOffsets, SinkRecord, SinkTask, SinkTaskContext,
+    TopicPartition,
+};
+use futures_util::future::BoxFuture;
+use tokio::time::Instant;
+
+use super::keys::RETRIES;
+use super::settings::Settings;
+use super::writer::{Halt, Job, Writer};
+use crate::error::Failure;
+
+/// Longest wait within one `put`: between two of them the worker can stop the task, and attends to its group.
+const MAX_WAIT: Duration = Duration::from_secs(3);
+
+#[derive(Default)]
+pub(super) struct JdbcSinkTask(Option<Running>);
+
+struct Running {
+    settings: Settings,
+    errant: Arc<dyn ErrantRecordReporter>,
+    writer: Option<Writer>,
+    /// Since the last `put` that went well.
+    tries: Tries,
+}
+
+#[derive(Default)]
+struct Tries {
+    done: SinkOffsets,
+    failed_writes: usize,
+    failed_connects: usize,
+    /// The last failure, and when to try again.
+    pause: Option<(Failure, Instant)>,
+}
+
+impl Running {
+    async fn put(&mut self, records: &[SinkRecord]) -> Result<(), ConnectError> {
+        if let Some((failure, until)) = &self.tries.pause {
+            tokio::time::sleep_until((*until).min(Instant::now() + MAX_WAIT)).await;
+            if Instant::now() < *until {
+                return Err(ConnectError::retriable(failure.to_string()));
+            }
+        }
+        // Taken out, so that a `put` that fails or is dropped leaves no open transaction behind.
+        let mut writer = match self.writer.take() {
+            Some(writer) => writer,
+            None => Writer::new(
+                self.settings
+                    .database
+                    .connect()
+                    .await
+                    .map_err(|failure| self.connect_failed(failure))?,
+            ),
+        };
+        let mut job =
+            Job { settings: &self.settings, errant: &*self.errant, done: &mut self.tries.done };
+        match writer.write(&mut job, records).await {
+            Ok(()) => {
+                (self.writer, self.tries) = (Some(writer), Tries::default());
+                Ok(())
+            }
+            Err(Halt::Database(failure)) => Err(self.write_failed(failure)),
+            Err(Halt::Intolerable(error)) => Err(error),
+        }
+    }
+
+    /// Each try to write has `connection.attempts` attempts to connect.
+    fn connect_failed(&mut self, failure: Failure) -> ConnectError {
+        self.tries.failed_connects += 1;
+        if self.tries.failed_connects.is_multiple_of(self.settings.database.attempts) {
+            return self.write_failed(failure);
+        }
+        self.pause(failure, self.settings.database.backoff)
+    }
+
+    fn write_failed(&mut self, failure: Failure) -> ConnectError {
+        self.tries.failed_writes += 1;
+        if self.tries.failed_writes > self.settings.retries {
+            return ConnectError::fatal(format!(
+                "{failure} ({RETRIES}={} is used up)",
+                self.settings.retries
+            ));
+        }
+        self.pause(failure, self.settings.retry_backoff)
+    }
+
+    fn pause(&mut self, failure: Failure, time: Duration) -> ConnectError {
+        let error = ConnectError::retriable(failure.to_string());
+        self.tries.pause = Some((failure, Instant::now() + time));
+        error
+    }
+}
+
+impl SinkTask for JdbcSinkTask {
+    fn start<'a>(
+        &'a mut self,
+        context: SinkTaskContext,
+        config: &'a Config,
+    ) -> BoxFuture<'a, Result<(), ConnectError>> {
+        Box::pin(async move {
+            let settings = Settings::new(config)?;
+            self.0 = Some(Running {
+                settings,
+                errant: context.errant,
+                writer: None,
+                tries: Tries::default(),
+            });
+            Ok(())
+        })
+    }
+
+    fn put<'a>(&'a mut self, records: &'a [SinkRecord]) -> BoxFuture<'a, Result<(), ConnectError>> {
+        Box::pin(async move {
+            self.0
+                .as_mut()
+                .ok_or_else(|| ConnectError::fatal("the task does not run"))?
+                .put(records)
+                .await
+        })
+    }
+
+    /// Whatever was put is committed already.
+    fn pre_commit<'a>(
+        &'a mut self,
+        offsets: &'a SinkOffsets,
+    ) -> BoxFuture<'a, Result<SinkOffsets, ConnectError>> {
+        Box::pin(std::future::ready(Ok(offsets.clone())))
+    }
+
+    fn close<'a>(
+        &'a mut self,
+        partitions: &'a [TopicPartition],
+    ) -> BoxFuture<'a, Result<(), ConnectError>> {
+        if let Some(running) = &mut self.0 {
+            running.tries.done.retain(|partition, _| !partitions.contains(partition));
+        }
+        Box::pin(std::future::ready(Ok(())))
+    }
+
+    fn stop(&mut self) -> BoxFuture<'_, ()> {
+        self.0 = None;
+        Box::pin(std::future::ready(()))
+    }
+}

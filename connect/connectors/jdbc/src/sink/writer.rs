@@ -1,0 +1,132 @@
+//! Writes records in transactions, and finds the rows that the database refuses.
+
+use connect_api::{ConnectError, DataError, ErrantRecordReporter, SinkOffsets, SinkRecord};
+
+use super::catalog::Catalog;
+use super::settings::Settings;
+use super::statements::{Change, Statement};
+use crate::dialect::Session;
+use crate::error::Failure;
+
+/// Why records were left unwritten.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Halt {
+    #[error(transparent)]
+    Database(#[from] Failure),
+    /// A record was reported, and the connector tolerates no errors.
+    #[error(transparent)]
+    Intolerable(#[from] ConnectError),
+}
+
+/// A connection, and what has been learned through it. After a [`Halt`] both are in doubt.
+pub(super) struct Writer {
+    session: Box<dyn Session>,
+    catalog: Catalog,
+}
+
+/// One call of `put`.
+pub(super) struct Job<'a> {
+    pub(super) settings: &'a Settings,
+    pub(super) errant: &'a dyn ErrantRecordReporter,
+    /// The offset after the records that are committed or reported, so that another try does not write them again.
+    pub(super) done: &'a mut SinkOffsets,
+}
+
+impl Job<'_> {
+    fn finish(&mut self, records: &[&SinkRecord]) {
+        for same in records.chunk_by(|a, b| a.original == b.original) {
+            self.done.extend(same.last().map(|last| (last.original.clone(), last.offset + 1)));
+        }
+    }
+
+    async fn report(&mut self, record: &SinkRecord, error: DataError) -> Result<(), Halt> {
+        self.errant.report(record, error.into()).await?;
+        self.finish(&[record]);
+        Ok(())
+    }
+}
+
+impl Writer {
+    pub(super) fn new(session: Box<dyn Session>) -> Writer {
+        Writer { session, catalog: Catalog::default() }
+    }
+
+    pub(super) async fn write(
+        &mut self,
+        job: &mut Job<'_>,
+        records: &[SinkRecord],
+    ) -> Result<(), Halt> {
+        self.catalog.forget_lacks();
+        let (mut batch, mut changes) = (Vec::new(), Vec::new());
+        for record in records {
+            if job.done.get(&record.original).is_some_and(|next| record.offset < *next) {
+                continue;
+            }
+            let fitted =
+                self.catalog.layout(job.settings, &mut *self.session, &record.record).await?;
+            let Some(layout) = fitted.transpose() else { continue };
+            let change = layout
+                .and_then(|layout| Ok(Change { row: layout.row(job.settings, record)?, layout }));
+            let unfit = change.map(|change| changes.push(change)).err();
+            batch.extend(unfit.is_none().then_some(record));
+            // Records are finished in their order, so what came before an unfit one is written first.
+            if unfit.is_some() || batch.len() >= job.settings.batch_rows {
+                self.commit(job, &batch, &changes).await?;
+                batch.clear();
+                changes.clear();
+            }
+            if let Some(error) = unfit {
+                job.report(record, error).await?;
+            }
+        }
+        self.commit(job, &batch, &changes).await
+    }
+
+    /// Commits all in one transaction. When a row is refused, it halves the transaction until that row is alone, and doubles it
+    /// again afterwards. Savepoints would not do: a deferred constraint refuses only the commit.
+    async fn commit(
+        &mut self,
+        job: &mut Job<'_>,
+        records: &[&SinkRecord],
+        changes: &[Change],
+    ) -> Result<(), Halt> {
+        let (mut at, mut size) = (0, changes.len());
+        while at < changes.len() {
+            size = size.min(changes.len() - at);
+            match self.transaction(job.settings, &changes[at..at + size]).await {
+                Ok(()) => {
+                    job.finish(&records[at..at + size]);
+                    at += size;
+                    size *= 2;
+                }
+                Err(Failure::Row(message)) => {
+                    self.session.run("ROLLBACK").await?;
+                    if size > 1 {
+                        size /= 2;
+                    } else {
+                        job.report(records[at], DataError::new(message)).await?;
+                        at += 1;
+                    }
+                }
+                Err(failure) => return Err(failure.into()),
+            }
+        }
+        Ok(())
+    }
+
+    async fn transaction(
+        &mut self,
+        settings: &Settings,
+        mut changes: &[Change],
+    ) -> Result<(), Failure> {
+        self.session.run("BEGIN").await?;
+        while let Some(statement) = Statement::first(settings.database.dialect, changes) {
+            let executed = self.session.execute(&statement.sql, &statement.parameters).await;
+            executed.map_err(|failure| {
+                failure.during(format_args!("write to the table {}", changes[0].layout.table))
+            })?;
+            changes = &changes[statement.changes..];
+        }
+        self.session.run("COMMIT").await.map_err(|failure| failure.during("commit"))
+    }
+}

@@ -1,0 +1,92 @@
+//! The columns that put a table's rows in order.
+
+use super::keys::{INCREMENTING, NON_NULL, TIMESTAMP};
+use super::position::Position;
+use super::settings::Settings;
+use crate::cell::{Cell, Column, SqlType, find_column};
+use crate::error::Failure;
+use crate::table::TableName;
+
+/// The places of those columns among a table's; none in mode `bulk`.
+#[derive(Debug, Default)]
+pub(super) struct Cursor {
+    /// The first that is not null counts. All have one type.
+    pub(super) timestamps: Vec<usize>,
+    pub(super) number: Option<usize>,
+}
+
+impl Cursor {
+    pub(super) fn find(
+        settings: &Settings,
+        table: Option<&TableName>,
+        columns: &[Column],
+    ) -> Result<Cursor, Failure> {
+        let mut cursor = Cursor::default();
+        if settings.mode.timestamp {
+            cursor.timestamps = timestamps(settings.timestamps.of(table), columns)?;
+        }
+        if settings.mode.incrementing {
+            cursor.number = Some(number(settings.incrementing.of(table).first(), columns)?);
+        }
+        for places in [&cursor.timestamps[..], cursor.number.as_slice()] {
+            if let Some(first) = places.first()
+                && settings.non_null
+                && table.is_some()
+                && places.iter().all(|at| columns[*at].nullable)
+            {
+                return Err(Failure::Config(format!(
+                    "the column {} may be null, and such rows would never be read; make it NOT NULL, or set {NON_NULL} to false",
+                    columns[*first].name
+                )));
+            }
+        }
+        Ok(cursor)
+    }
+
+    pub(super) fn position(&self, row: &[Cell]) -> Position {
+        let mut timestamps = self.timestamps.iter().filter_map(|at| row.get(*at));
+        Position {
+            timestamp: timestamps.find(|cell| **cell != Cell::Null).cloned(),
+            number: self.number.and_then(|at| row.get(at)?.number()),
+        }
+    }
+}
+
+fn named(key: &str, name: &str, columns: &[Column]) -> Result<usize, Failure> {
+    // With a query, people name a column as they do within it: `o.id`.
+    let bare = name.rsplit('.').next().unwrap_or(name).trim_matches(['"', '`']);
+    let found = find_column(columns, name).or_else(|| find_column(columns, bare));
+    found.ok_or_else(|| Failure::Config(format!("there is no column {name}, which {key} names")))
+}
+
+fn timestamps(names: &[String], columns: &[Column]) -> Result<Vec<usize>, Failure> {
+    let places: Vec<usize> =
+        names.iter().map(|name| named(TIMESTAMP, name, columns)).collect::<Result<_, _>>()?;
+    let all_are = |type_| places.iter().all(|at| columns[*at].type_ == type_);
+    if places.is_empty() || !(all_are(SqlType::WallClock) || all_are(SqlType::Instant)) {
+        let message =
+            format!("{TIMESTAMP} must name timestamp columns, all with a time zone or all without");
+        return Err(Failure::Config(message));
+    }
+    Ok(places)
+}
+
+fn number(name: Option<&String>, columns: &[Column]) -> Result<usize, Failure> {
+    let at = match name {
+        Some(name) => named(INCREMENTING, name, columns)?,
+        None => columns.iter().position(|column| column.numbered).ok_or_else(|| {
+            Failure::Config(format!("the database numbers no column; name one with {INCREMENTING}"))
+        })?,
+    };
+    match columns[at].type_ {
+        SqlType::Int8
+        | SqlType::Int16
+        | SqlType::Int32
+        | SqlType::Int64
+        | SqlType::Decimal(Some((_, 0))) => Ok(at),
+        _ => Err(Failure::Config(format!(
+            "the column {} does not hold whole numbers",
+            columns[at].name
+        ))),
+    }
+}

@@ -1,0 +1,146 @@
+//! One table or the query, with how far it has been read.
+
+use std::sync::Arc;
+
+use connect_api::{ConnectError, ConnectRecord, OffsetMap, OffsetReader, Schema, SourceRecord};
+use futures_util::TryStreamExt;
+use protocol::Str;
+use tokio::sync::mpsc;
+
+use super::batch::{Batch, Batcher};
+use super::origin::Origin;
+use super::position::{self, Position};
+use super::settings::Settings;
+use crate::cell::{Cell, SqlType};
+use crate::dialect::Session;
+use crate::error::Failure;
+use crate::time::SECOND_US;
+
+/// A server reads the clock for a statement a moment before it lists the statement as running.
+const UNLISTED_US: i64 = 250_000;
+
+/// What a look at a table has found.
+#[derive(Debug)]
+pub(super) enum Found {
+    Nothing,
+    /// Rows up to this timestamp or number; in mode `bulk`, all.
+    Rows(Option<Cell>),
+}
+
+#[derive(Debug)]
+pub(super) struct Feed {
+    pub(super) origin: Origin,
+    schema: Option<Schema>,
+    progress: Progress,
+}
+
+#[derive(Debug)]
+struct Progress {
+    topic: Str,
+    partition: Arc<OffsetMap>,
+    /// After the last record that was handed to the task.
+    position: Position,
+}
+
+impl Feed {
+    pub(super) fn new(
+        settings: &Settings,
+        origin: Origin,
+        offsets: &dyn OffsetReader,
+    ) -> Result<Feed, ConnectError> {
+        let table = origin.table.as_ref();
+        let (partition, position) =
+            position::stored(table, settings.database.url.database.as_deref(), offsets)?;
+        let progress = Progress {
+            topic: settings.topic(table).into(),
+            partition: Arc::new(partition),
+            position,
+        };
+        Ok(Feed { origin, schema: None, progress })
+    }
+
+    /// Finds the bound of the next reading.
+    pub(super) async fn observe(
+        &mut self,
+        settings: &Settings,
+        session: &mut dyn Session,
+    ) -> Result<Found, Failure> {
+        let plan = self.origin.plan(settings, session, self.schema.as_ref()).await?;
+        let position = &mut self.progress.position;
+        let mut limit = None;
+        if let Some(type_) = plan.timestamp_type() {
+            let now = session.value(settings.database.dialect.clock(), &[]).await?;
+            if position.timestamp.is_none()
+                && let Some(ms) = settings.initial_ms
+            {
+                let start =
+                    if ms == -1 { now.clone() } else { Cell::Instant(ms.saturating_mul(1000)) };
+                *position = Position { timestamp: Some(start), number: None };
+            }
+            limit = Some(past(settings, now, type_)?);
+        }
+        let Some(query) = plan.highest(position, limit) else { return Ok(Found::Rows(None)) };
+        Ok(match session.value(&query.sql, &query.parameters).await? {
+            Cell::Null => Found::Nothing,
+            // MySQL compares a number with text as floating point.
+            Cell::Text(digits) => {
+                Found::Rows(Some(digits.parse().map_or(Cell::Text(digits), Cell::Int)))
+            }
+            highest => Found::Rows(Some(highest)),
+        })
+    }
+
+    /// Reads the rows up to `bound` in one statement, as fast as `out` takes them.
+    pub(super) async fn read(
+        &mut self,
+        settings: &Settings,
+        session: &mut dyn Session,
+        bound: Option<Cell>,
+        out: &mpsc::Sender<Vec<SourceRecord>>,
+    ) -> Result<(), Failure> {
+        let plan = self.origin.plan(settings, session, self.schema.as_ref()).await?;
+        self.schema = Some(plan.schema.clone());
+        let query = plan.rows(&self.progress.position, bound);
+        let mut rows = session.query(&query.sql, &query.parameters).await?;
+        let mut batcher = Batcher::new(self.progress.position.clone(), settings.batch_rows);
+        while let Some(row) = rows.try_next().await? {
+            let (position, bytes) = (plan.cursor.position(&row), row.iter().map(Cell::size).sum());
+            if let Some(batch) = batcher.push(plan.value(row)?, position, bytes) {
+                self.progress.deliver(settings, batch, out).await?;
+            }
+        }
+        self.progress.deliver(settings, batcher.finish(), out).await
+    }
+}
+
+impl Progress {
+    async fn deliver(
+        &mut self,
+        settings: &Settings,
+        batch: Batch,
+        out: &mpsc::Sender<Vec<SourceRecord>>,
+    ) -> Result<(), Failure> {
+        let Some((_, last)) = batch.last() else { return Ok(()) };
+        self.position = last.clone();
+        let records = batch.into_iter().map(|(value, position)| SourceRecord {
+            record: ConnectRecord { topic: self.topic.clone(), value, ..ConnectRecord::default() },
+            source_partition: Arc::clone(&self.partition),
+            source_offset: position.offset(&settings.database.zone),
+        });
+        out.send(records.collect())
+            .await
+            .map_err(|_| Failure::Passing("the task has stopped".to_owned()))
+    }
+}
+
+/// A time below which no statement that begins from `now` on puts a timestamp. It is a whole second, because a column may round.
+fn past(settings: &Settings, now: Cell, type_: SqlType) -> Result<Cell, Failure> {
+    let zone = &settings.database.zone;
+    let earlier =
+        |us: i64| (us - UNLISTED_US - settings.delay_ms * 1000).div_euclid(SECOND_US) * SECOND_US;
+    match zone.fit(now, type_) {
+        Cell::Instant(us) => Ok(Cell::Instant(earlier(us))),
+        Cell::WallClock(us) => Ok(Cell::WallClock(zone.never_again(earlier(us)))),
+        _ => Err(Failure::Passing("the server does not tell the time".to_owned())),
+    }
+}

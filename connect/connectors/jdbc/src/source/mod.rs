@@ -1,0 +1,112 @@
+//! `io.confluent.connect.jdbc.JdbcSourceConnector`: rows of tables, or of a query, become records.
+//!
+//! ```text
+//! connector: monitor ──tables──▶ task configurations
+//! task:      reader ──for each feed──▶ find a bound ▶ wait for open work (horizon) ▶ read up to the bound ──batches──▶ poll
+//! ```
+//!
+//! A *feed* is one table or the query, with its position. A *plan* is its SQL and schema for the columns that it has now.
+
+mod batch;
+mod cursor;
+mod feed;
+mod horizon;
+mod keys;
+mod link;
+mod live;
+mod mapping;
+mod monitor;
+mod origin;
+mod plan;
+mod position;
+mod reader;
+mod schedule;
+mod selection;
+mod settings;
+mod task;
+
+use connect_api::config::{Config, ConfigDef};
+use connect_api::{
+    ConnectError, Connector, ConnectorContext, OffsetMap, SourceConnector, SourceTask, Uses,
+};
+
+use crate::error::Problem;
+use crate::table::TableName;
+use monitor::Monitor;
+use settings::Settings;
+
+/// Shares the tables of a database among its tasks, and follows which tables there are.
+#[derive(Debug, Default)]
+pub struct JdbcSourceConnector {
+    monitor: Option<Monitor>,
+}
+
+impl Connector for JdbcSourceConnector {
+    fn config_def(&self) -> ConfigDef {
+        keys::def()
+    }
+
+    fn validate(&self, config: &Config) -> Vec<(String, String)> {
+        Problem::list(Settings::new(config))
+    }
+
+    fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
+        Problem::list(Settings::new(config).and_then(|settings| live::check(&settings)))
+    }
+
+    fn uses(&self, config: &Config) -> Uses {
+        let topics_written = match Settings::new(config) {
+            Ok(settings) if settings.query.is_some() => vec![settings.topic(None)],
+            Ok(settings) => {
+                settings.selection.named().iter().map(|table| settings.topic(Some(table))).collect()
+            }
+            Err(_) => Vec::new(),
+        };
+        Uses { topics_written, ..Uses::default() }
+    }
+
+    fn start(&mut self, context: ConnectorContext, config: &Config) -> Result<(), ConnectError> {
+        let settings = Settings::new(config)?;
+        self.monitor =
+            settings.query.is_none().then(|| Monitor::start(settings, context)).transpose()?;
+        Ok(())
+    }
+
+    fn task_configs(&self, config: &Config, max_tasks: u32) -> Result<Vec<Config>, ConnectError> {
+        let tables = self.monitor.as_ref().map(Monitor::tables).unwrap_or_default();
+        selection::check_topics(&tables)?;
+        // Without tables there is one task all the same: its status says what the connector waits for.
+        let tasks = tables.len().min(max_tasks as usize).max(1);
+        let task_config = |task: usize| {
+            let share: Vec<TableName> = tables.iter().skip(task).step_by(tasks).cloned().collect();
+            let mut config = config.clone();
+            config.insert(keys::TASK_TABLES.to_owned(), TableName::write_list(&share));
+            config
+        };
+        Ok((0..tasks).map(task_config).collect())
+    }
+
+    fn task_class(&self) -> &'static str {
+        "io.confluent.connect.jdbc.source.JdbcSourceTask"
+    }
+
+    fn stop(&mut self) {
+        self.monitor = None;
+    }
+}
+
+impl SourceConnector for JdbcSourceConnector {
+    fn task(&self) -> Box<dyn SourceTask> {
+        Box::new(task::JdbcSourceTask::default())
+    }
+
+    fn alter_offsets(
+        &self,
+        _config: &Config,
+        offsets: &[(OffsetMap, Option<OffsetMap>)],
+    ) -> Result<(), ConnectError> {
+        offsets
+            .iter()
+            .try_for_each(|(partition, offset)| position::check(partition, offset.as_ref()))
+    }
+}

@@ -1,0 +1,156 @@
+//! The queries and the schema for a table with the columns that it has now.
+
+use connect_api::{Schema, SchemaAndValue, SchemaBuilder, Struct, Value};
+
+use super::cursor::Cursor;
+use super::mapping::Form;
+use super::origin::Origin;
+use super::position::Position;
+use super::settings::Settings;
+use crate::cell::{Cell, Column, SqlType};
+use crate::dialect::READER;
+use crate::error::Failure;
+
+#[derive(Debug)]
+pub(super) struct Plan<'a> {
+    settings: &'a Settings,
+    origin: &'a Origin,
+    columns: Vec<Column>,
+    forms: Vec<Form>,
+    pub(super) schema: Schema,
+    pub(super) cursor: Cursor,
+}
+
+/// SQL with its parameters.
+#[derive(Debug, Default)]
+pub(super) struct Query {
+    pub(super) sql: String,
+    pub(super) parameters: Vec<Cell>,
+}
+
+impl<'a> Plan<'a> {
+    /// `earlier` is used again if nothing has changed, so that converters know it by its address.
+    pub(super) fn new(
+        settings: &'a Settings,
+        origin: &'a Origin,
+        columns: Vec<Column>,
+        earlier: Option<&Schema>,
+    ) -> Result<Plan<'a>, Failure> {
+        let cursor = Cursor::find(settings, origin.table.as_ref(), &columns)?;
+        let forms: Vec<Form> =
+            columns.iter().map(|column| settings.mapping.form(column.type_)).collect();
+        let mut schema = SchemaBuilder::structure();
+        if let Some(table) = &origin.table {
+            schema = schema.name(table.name());
+        }
+        for (column, form) in columns.iter().zip(&forms) {
+            let field = if column.nullable { form.schema().optional() } else { form.schema() };
+            schema = schema.field(&column.name, field.build());
+        }
+        let schema = schema.build();
+        let schema = earlier.filter(|earlier| **earlier == schema).cloned().unwrap_or(schema);
+        Ok(Plan { settings, origin, columns, forms, schema, cursor })
+    }
+
+    /// The type of the timestamp columns, in the modes that have them.
+    pub(super) fn timestamp_type(&self) -> Option<SqlType> {
+        self.cursor.timestamps.first().map(|at| self.columns[*at].type_)
+    }
+
+    /// Asks for the highest timestamp, or else number, after `position` and below `limit`; none in mode `bulk`.
+    pub(super) fn highest(&self, position: &Position, limit: Option<Cell>) -> Option<Query> {
+        let first = self.cursor.timestamps.first().or(self.cursor.number.as_ref())?;
+        let highest = format!("MAX({})", self.order().first()?);
+        let highest = self.settings.database.dialect.readable(highest, self.columns[*first].type_);
+        Some(self.select(&highest, position, limit.map(|limit| ("<", limit))))
+    }
+
+    /// Asks for the rows after `position` and up to `bound`, in order.
+    pub(super) fn rows(&self, position: &Position, bound: Option<Cell>) -> Query {
+        let readable =
+            |at| self.settings.database.dialect.readable(self.column(at), self.columns[at].type_);
+        let list: Vec<String> = (0..self.columns.len()).map(readable).collect();
+        let mut query = self.select(&list.join(", "), position, bound.map(|bound| ("<=", bound)));
+        if let order @ [_, ..] = &self.order()[..] {
+            query.sql += &format!(" ORDER BY {}", order.join(", "));
+        }
+        query
+    }
+
+    fn select(&self, list: &str, position: &Position, end: Option<(&str, Cell)>) -> Query {
+        let database = &self.settings.database;
+        let mut parameters = Vec::new();
+        let mut compare = |expression: &str, operator: &str, value: Cell| {
+            let mut sql = format!("{expression} {operator} ");
+            parameters
+                .push(database.zone.fit(value, self.timestamp_type().unwrap_or(SqlType::Instant)));
+            database.dialect.placeholder(&mut sql, parameters.len());
+            sql
+        };
+        let (timestamp, number) = (self.timestamp(), self.cursor.number.map(|at| self.column(at)));
+        let mut conditions: Vec<String> =
+            number.iter().map(|number| format!("{number} IS NOT NULL")).collect();
+        let after_time = timestamp.as_ref().zip(position.timestamp.clone());
+        match (after_time, number.as_ref().zip(position.number.map(Cell::Int))) {
+            // The first condition alone lets the database use an index.
+            (Some((timestamp, time)), Some((number, last))) => conditions.push(format!(
+                "{} AND ({} OR {})",
+                compare(timestamp, ">=", time.clone()),
+                compare(timestamp, ">", time),
+                compare(number, ">", last)
+            )),
+            (Some((timestamp, time)), None) => {
+                conditions.push(compare(
+                    timestamp,
+                    if number.is_some() { ">=" } else { ">" },
+                    time,
+                ));
+            }
+            (None, Some((number, last))) if timestamp.is_none() => {
+                conditions.push(compare(number, ">", last))
+            }
+            (None, _) => {}
+        }
+        if let Some((first, (operator, end))) = timestamp.or(number).zip(end) {
+            conditions.push(compare(&first, operator, end));
+        }
+        let filter = if conditions.is_empty() { "" } else { " WHERE " };
+        let sql = format!(
+            "/* {READER} */ SELECT {list} FROM {} t{filter}{}",
+            self.origin.from.0,
+            conditions.join(" AND ")
+        );
+        Query { sql, parameters }
+    }
+
+    /// With the table's alias: a bare name in `ORDER BY` would mean the column of the result, which may be text.
+    fn column(&self, at: usize) -> String {
+        format!("t.{}", self.settings.database.dialect.quote(&self.columns[at].name))
+    }
+
+    fn timestamp(&self) -> Option<String> {
+        let mut names: Vec<String> =
+            self.cursor.timestamps.iter().map(|at| self.column(*at)).collect();
+        if names.len() > 1 { Some(format!("COALESCE({})", names.join(", "))) } else { names.pop() }
+    }
+
+    fn order(&self) -> Vec<String> {
+        self.timestamp().into_iter().chain(self.cursor.number.map(|at| self.column(at))).collect()
+    }
+
+    pub(super) fn value(&self, row: Vec<Cell>) -> Result<SchemaAndValue, Failure> {
+        let unfit = |why: String| {
+            Failure::Row(format!("{why}; mend the row, or convert the column in a query"))
+        };
+        let mut values = Vec::with_capacity(row.len());
+        for ((cell, form), column) in row.into_iter().zip(&self.forms).zip(&self.columns) {
+            let value = self.settings.mapping.value(cell, *form);
+            values.push(value.ok_or_else(|| {
+                unfit(format!("Connect has no such value as one in the column {}", column.name))
+            })?);
+        }
+        let value =
+            Struct::new(self.schema.clone(), values).map_err(|error| unfit(error.to_string()))?;
+        Ok(SchemaAndValue::new(self.schema.clone(), Value::Struct(value)))
+    }
+}

@@ -1,0 +1,117 @@
+//! What is next for a feed, and what its failures mean. No I/O, and time is a parameter.
+
+use std::time::{Duration, Instant};
+
+use super::horizon::Horizon;
+use super::settings::Settings;
+use crate::cell::Cell;
+use crate::dialect::OpenWork;
+use crate::error::Failure;
+
+/// Longest time between two looks at the open work.
+const LOOK_INTERVAL: Duration = Duration::from_millis(500);
+
+/// A shorter wait for open work is usual, and not worth a note.
+const NOTABLE_WAIT: Duration = Duration::from_secs(2);
+
+#[derive(Debug)]
+enum Phase {
+    /// Until then.
+    Resting(Instant),
+    Waiting(Option<Cell>, Horizon),
+    Ready(Option<Cell>),
+}
+
+#[derive(Debug)]
+pub(super) struct Schedule {
+    phase: Phase,
+    /// The last failure, and how many have come in a row.
+    failed: Option<(Failure, usize)>,
+}
+
+impl Schedule {
+    pub(super) fn new(now: Instant) -> Schedule {
+        Schedule { phase: Phase::Resting(now), failed: None }
+    }
+
+    pub(super) fn is_due(&self, now: Instant) -> bool {
+        matches!(self.phase, Phase::Resting(until) if until <= now)
+    }
+
+    pub(super) fn is_waiting(&self) -> bool {
+        matches!(self.phase, Phase::Waiting(..))
+    }
+
+    /// There are rows up to this bound.
+    pub(super) fn found(&mut self, settings: &Settings, bound: Option<Cell>, now: Instant) {
+        self.phase = match settings.watch {
+            Some(_) => Phase::Waiting(bound, Horizon::new(now)),
+            None => Phase::Ready(bound),
+        };
+    }
+
+    pub(super) fn look(&mut self, open: &OpenWork) {
+        if let Phase::Waiting(bound, horizon) = &mut self.phase {
+            horizon.look(open);
+            if horizon.is_settled() {
+                self.phase = Phase::Ready(bound.take());
+            }
+        }
+    }
+
+    /// The bound, when the rows up to it may be read.
+    pub(super) fn ready(&self) -> Option<&Option<Cell>> {
+        if let Phase::Ready(bound) = &self.phase { Some(bound) } else { None }
+    }
+
+    /// Everything that was found has been read.
+    pub(super) fn done(&mut self, settings: &Settings, now: Instant) {
+        *self = Schedule::new(now + settings.poll_interval);
+    }
+
+    /// Gives the failure back when the task has to fail with it.
+    pub(super) fn fail(
+        &mut self,
+        settings: &Settings,
+        failure: Failure,
+        now: Instant,
+    ) -> Result<(), Failure> {
+        let (before, count) = self.failed.take().unzip();
+        let count = count.unwrap_or(0) + 1;
+        let is_final = match failure {
+            Failure::Config(_) => true,
+            // The first time, the table may have been altered between the plan and the query.
+            Failure::Row(_) => matches!(before, Some(Failure::Row(_))),
+            // The connector takes a dropped table away from the task.
+            Failure::NoTable(_) if settings.query.is_none() => false,
+            _ => settings.retries.is_some_and(|retries| count > retries),
+        };
+        if is_final {
+            return Err(failure);
+        }
+        self.phase = Phase::Resting(now + settings.poll_interval.min(settings.database.backoff));
+        self.failed = Some((failure, count));
+        Ok(())
+    }
+
+    /// When there is something to do.
+    pub(super) fn next(&self, settings: &Settings, now: Instant) -> Instant {
+        match self.phase {
+            Phase::Resting(until) => until,
+            _ => now + LOOK_INTERVAL.min(settings.poll_interval),
+        }
+    }
+
+    /// What a person should know of the feed with this name.
+    pub(super) fn note(&self, name: &impl std::fmt::Display, now: Instant) -> Option<String> {
+        match (&self.phase, &self.failed) {
+            (Phase::Waiting(_, horizon), _) if now >= horizon.observed() + NOTABLE_WAIT => {
+                Some(format!(
+                    "{name} waits for the end of {}, which may still commit earlier rows",
+                    horizon.obstacle()?
+                ))
+            }
+            (_, failed) => failed.as_ref().map(|(failure, _)| format!("{failure}; trying again")),
+        }
+    }
+}

@@ -1,0 +1,165 @@
+//! Which of a database's tables are read.
+
+use std::collections::BTreeMap;
+
+use regex::Regex;
+
+use super::keys::{BLACKLIST, CATALOG, EXCLUDE, INCLUDE, SCHEMA, TABLE_TYPES, WHITELIST};
+use crate::cell::Cell;
+use crate::dialect::{Dialect, Session};
+use crate::error::{Failure, Problem};
+use crate::keys::{Values, choose};
+use crate::table::TableName;
+use crate::url::{Product, Url};
+
+const KINDS: [&str; 5] =
+    ["TABLE", "VIEW", "PARTITIONED TABLE", "MATERIALIZED VIEW", "FOREIGN TABLE"];
+
+#[derive(Debug)]
+pub(super) struct Selection {
+    whitelist: Vec<TableName>,
+    blacklist: Vec<TableName>,
+    include: Vec<Regex>,
+    exclude: Vec<Regex>,
+    catalog: Option<Regex>,
+    schema: Option<Regex>,
+    kinds: Vec<&'static str>,
+    /// MySQL lists the tables of all databases; a table that is not asked for by its database has to be in this one.
+    home: Option<String>,
+}
+
+impl Selection {
+    pub(super) fn new(values: &Values, url: &Url) -> Result<Selection, Problem> {
+        let given = |key: &str| !values.list(key).is_empty();
+        let mut lists = [WHITELIST, BLACKLIST, INCLUDE].into_iter().filter(|key| given(key));
+        if let (Some(first), Some(second)) = (lists.next(), lists.next()) {
+            return Err(Problem::new(second, format!("it cannot be given together with {first}")));
+        }
+        if given(EXCLUDE) && !given(INCLUDE) {
+            return Err(Problem::new(EXCLUDE, format!("it needs {INCLUDE}")));
+        }
+        let names = |key| {
+            TableName::parse_list(&values.list(key).join(","))
+                .ok_or_else(|| Problem::new(key, "a name is empty, or its quotes are not closed"))
+        };
+        let expressions = |key| {
+            values.list(key).iter().map(|text| expression(key, text)).collect::<Result<_, _>>()
+        };
+        let like = |key| {
+            values
+                .text(key)
+                .map(|pattern| expression(key, &like_as_expression(pattern)))
+                .transpose()
+        };
+        let kinds = values.text(TABLE_TYPES).unwrap_or("TABLE").split(',');
+        let kinds =
+            kinds.map(|kind| choose(TABLE_TYPES, kind.trim(), &KINDS.map(|kind| (kind, kind))));
+        let (catalog, schema) = (like(CATALOG)?, like(SCHEMA)?);
+        let keeps_home = url.product == Product::MySql && catalog.is_none() && schema.is_none();
+        Ok(Selection {
+            whitelist: names(WHITELIST)?,
+            blacklist: names(BLACKLIST)?,
+            include: expressions(INCLUDE)?,
+            exclude: expressions(EXCLUDE)?,
+            kinds: kinds.collect::<Result<_, _>>()?,
+            home: url.database.clone().filter(|_| keeps_home),
+            catalog,
+            schema,
+        })
+    }
+
+    /// The tables that the configuration names one by one.
+    pub(super) fn named(&self) -> &[TableName] {
+        &self.whitelist
+    }
+
+    /// The tables to read now, sorted.
+    pub(super) async fn list(
+        &self,
+        dialect: &dyn Dialect,
+        session: &mut dyn Session,
+    ) -> Result<Vec<TableName>, Failure> {
+        let rows = session.rows(dialect.list_tables(), &[]).await;
+        let rows = rows.map_err(|failure| failure.during("list the tables"))?;
+        Ok(self.choose(&rows.iter().filter_map(|row| self.candidate(row)).collect::<Vec<_>>()))
+    }
+
+    fn candidate(&self, row: &[Cell]) -> Option<TableName> {
+        let [catalog, schema, name, kind] = row else { return None };
+        let fits =
+            |pattern: &Option<Regex>, text| pattern.as_ref().is_none_or(|like| like.is_match(text));
+        let (schema, name) = (schema.text()?, name.text()?);
+        (fits(&self.catalog, catalog.text()?)
+            && fits(&self.schema, schema)
+            && self.kinds.contains(&kind.text()?))
+        .then(|| TableName::new(schema, name))
+    }
+
+    fn choose(&self, all: &[TableName]) -> Vec<TableName> {
+        let mut chosen: Vec<&TableName> = if self.whitelist.is_empty() {
+            let unwanted: Vec<_> =
+                self.blacklist.iter().flat_map(|name| self.meant(name, all)).collect();
+            let any =
+                |expressions: &[Regex], name: &str| expressions.iter().any(|e| e.is_match(name));
+            let is_wanted = |table: &&TableName| {
+                let name = table.to_string();
+                (self.include.is_empty() || any(&self.include, &name)) && !any(&self.exclude, &name)
+            };
+            all.iter()
+                .filter(|table| self.is_home(table) && !unwanted.contains(table))
+                .filter(is_wanted)
+                .collect()
+        } else {
+            self.whitelist.iter().flat_map(|name| self.meant(name, all)).collect()
+        };
+        chosen.sort();
+        chosen.dedup();
+        chosen.into_iter().cloned().collect()
+    }
+
+    /// The tables of this name, or else those whose name differs in letter case alone.
+    fn meant<'a>(&self, name: &TableName, all: &'a [TableName]) -> Vec<&'a TableName> {
+        let find = |same: fn(&str, &str) -> bool| -> Vec<&TableName> {
+            let is_in_reach = |table: &TableName| name.parts().len() > 1 || self.is_home(table);
+            all.iter().filter(|table| name.agrees(table, same) && is_in_reach(table)).collect()
+        };
+        let exact = find(|a, b| a == b);
+        if exact.is_empty() { find(str::eq_ignore_ascii_case) } else { exact }
+    }
+
+    fn is_home(&self, table: &TableName) -> bool {
+        self.home.is_none() || table.parts().first() == self.home.as_ref()
+    }
+}
+
+/// Refuses tables that would share a topic.
+pub(super) fn check_topics(tables: &[TableName]) -> Result<(), Problem> {
+    let mut by_name = BTreeMap::new();
+    for table in tables {
+        if let Some(other) = by_name.insert(table.name(), table) {
+            let message = format!(
+                "{other} and {table} would share a topic; choose one here or with {SCHEMA}"
+            );
+            return Err(Problem::new(WHITELIST, message));
+        }
+    }
+    Ok(())
+}
+
+/// A regular expression that has to match all of a name.
+pub(super) fn expression(key: &str, text: &str) -> Result<Regex, Problem> {
+    Regex::new(&format!("^(?:{text})$")).map_err(|error| Problem::new(key, error))
+}
+
+fn like_as_expression(pattern: &str) -> String {
+    let (mut expression, mut chars) = (String::new(), pattern.chars());
+    while let Some(c) = chars.next() {
+        match c {
+            '%' => expression.push_str(".*"),
+            '_' => expression.push('.'),
+            '\\' => expression.push_str(&regex::escape(&chars.next().unwrap_or(c).to_string())),
+            _ => expression.push_str(&regex::escape(&c.to_string())),
+        }
+    }
+    expression
+}

@@ -1,0 +1,143 @@
+//! The source's configuration, read and checked.
+
+use std::time::Duration;
+
+use connect_api::config::Config;
+use regex::Regex;
+
+use super::keys::*;
+use super::mapping::Mapping;
+use super::selection::{Selection, expression};
+use crate::database::Database;
+use crate::dialect::{Purpose, Watch};
+use crate::error::Problem;
+use crate::keys::Values;
+use crate::table::TableName;
+use crate::url::Secret;
+
+/// Which columns tell new rows from old ones; none in mode `bulk`.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Mode {
+    pub(super) timestamp: bool,
+    pub(super) incrementing: bool,
+}
+
+#[derive(Debug)]
+pub(super) struct Settings {
+    pub(super) database: Database,
+    pub(super) mode: Mode,
+    /// In parentheses.
+    pub(super) query: Option<Secret>,
+    pub(super) selection: Selection,
+    pub(super) incrementing: ColumnNames,
+    pub(super) timestamps: ColumnNames,
+    pub(super) initial_ms: Option<i64>,
+    pub(super) delay_ms: i64,
+    pub(super) non_null: bool,
+    /// None when open transactions are not waited for.
+    pub(super) watch: Option<Watch>,
+    pub(super) mapping: Mapping,
+    pub(super) poll_interval: Duration,
+    pub(super) table_poll_interval: Duration,
+    pub(super) startup_limit: Duration,
+    pub(super) batch_rows: usize,
+    pub(super) retries: Option<usize>,
+    prefix: String,
+}
+
+impl Settings {
+    pub(super) fn new(config: &Config) -> Result<Settings, Problem> {
+        let values = Values::read(&def(), config)?;
+        let database = Database::new(&values, Purpose::Read)?;
+        let modes = [
+            ("bulk", (false, false)),
+            ("incrementing", (false, true)),
+            ("timestamp", (true, false)),
+            ("timestamp+incrementing", (true, true)),
+        ];
+        let (timestamp, incrementing) = values.choice(MODE, &modes)?;
+        values.choice(ISOLATION, &[("DEFAULT", ()), ("READ_COMMITTED", ())])?;
+        if timestamp && values.list(TIMESTAMP).is_empty() && values.list(TIMESTAMP_MAP).is_empty() {
+            return Err(Problem::new(TIMESTAMP, "this mode needs the name of a timestamp column"));
+        }
+        let watch = if timestamp {
+            Some(Watch::Timestamps)
+        } else {
+            incrementing.then_some(Watch::Numbers)
+        };
+        let numbered = values.text(INCREMENTING).map(str::to_owned).into_iter().collect();
+        Ok(Settings {
+            mode: Mode { timestamp, incrementing },
+            query: query(&values)?,
+            selection: Selection::new(&values, &database.url)?,
+            incrementing: ColumnNames::new(numbered, &values, INCREMENTING_MAP)?,
+            timestamps: ColumnNames::new(values.list(TIMESTAMP), &values, TIMESTAMP_MAP)?,
+            initial_ms: values.int(INITIAL),
+            delay_ms: values.int(DELAY).unwrap_or_default(),
+            non_null: values.is_true(NON_NULL),
+            watch: watch.filter(|_| values.is_true(WAIT)),
+            mapping: Mapping::new(&values, database.zone.clone())?,
+            poll_interval: values.duration(POLL),
+            table_poll_interval: values.duration(TABLE_POLL),
+            startup_limit: values.duration(STARTUP_LIMIT),
+            batch_rows: values.count(BATCH),
+            retries: values.limit(RETRIES),
+            prefix: values.text(PREFIX).unwrap_or_default().to_owned(),
+            database,
+        })
+    }
+
+    /// The topic of a table, or of the query.
+    pub(super) fn topic(&self, table: Option<&TableName>) -> String {
+        format!("{}{}", self.prefix, table.map_or("", TableName::name))
+    }
+}
+
+fn query(values: &Values) -> Result<Option<Secret>, Problem> {
+    let Some(query) = values.text(QUERY).or(values.text(MASKED_QUERY)) else { return Ok(None) };
+    let mut others = [WHITELIST, BLACKLIST, INCLUDE, EXCLUDE].into_iter();
+    let other = others.find(|key| !values.list(key).is_empty());
+    if let Some(other) =
+        other.or(values.text(QUERY).and(values.text(MASKED_QUERY)).map(|_| MASKED_QUERY))
+    {
+        return Err(Problem::new(other, "it cannot be given together with a query"));
+    }
+    if values.text(PREFIX).is_none() {
+        return Err(Problem::new(PREFIX, "name the topic for the query's rows"));
+    }
+    // The line ends, because the query may end with a comment.
+    Ok(Some(Secret(format!("({}\n)", query.trim_end_matches([';', ' ', '\t', '\r', '\n'])))))
+}
+
+/// The names of columns: for tables that an expression matches, and for all others.
+#[derive(Debug)]
+pub(super) struct ColumnNames {
+    by_table: Vec<(Regex, Vec<String>)>,
+    others: Vec<String>,
+}
+
+impl ColumnNames {
+    fn new(others: Vec<String>, values: &Values, key: &str) -> Result<ColumnNames, Problem> {
+        let entry = |item: &String| {
+            let unfit = || {
+                Problem::new(key, format!("\"{item}\" needs a colon between tables and columns"))
+            };
+            let (tables, names) = item.rsplit_once(':').ok_or_else(unfit)?;
+            let names = names.trim().trim_matches(['[', ']']).split('|');
+            Ok((
+                expression(key, tables.trim())?,
+                names.map(|name| name.trim().to_owned()).collect(),
+            ))
+        };
+        Ok(ColumnNames {
+            by_table: values.list(key).iter().map(entry).collect::<Result<_, Problem>>()?,
+            others,
+        })
+    }
+
+    pub(super) fn of(&self, table: Option<&TableName>) -> &[String] {
+        let name = table.map(TableName::to_string).unwrap_or_default();
+        let found = self.by_table.iter().find(|(tables, _)| tables.is_match(&name));
+        found.map_or(&self.others, |(_, names)| names)
+    }
+}

@@ -1,0 +1,95 @@
+//! A source task. The reader runs beside it, so that a poll may be dropped at any time and nothing is lost.
+
+use std::convert::Infallible;
+use std::time::{Duration, Instant};
+
+use connect_api::config::Config;
+use connect_api::{ConnectError, SourceRecord, SourceTask, SourceTaskContext};
+use futures_util::future::BoxFuture;
+use tokio::sync::{mpsc, watch};
+use tokio_util::task::AbortOnDropHandle;
+
+use super::feed::Feed;
+use super::keys::TASK_TABLES;
+use super::link::Link;
+use super::origin::Origin;
+use super::reader::Reader;
+use super::schedule::Schedule;
+use super::settings::Settings;
+use crate::error::Problem;
+use crate::table::TableName;
+
+/// Longest wait of a poll.
+const POLL: Duration = Duration::from_millis(100);
+
+/// Batches that the reader may be ahead.
+const MAX_BATCHES_AHEAD: usize = 1;
+
+#[derive(Debug, Default)]
+pub(super) struct JdbcSourceTask(Option<Running>);
+
+#[derive(Debug)]
+struct Running {
+    batches: mpsc::Receiver<Vec<SourceRecord>>,
+    note: watch::Receiver<Option<String>>,
+    reader: AbortOnDropHandle<Result<Infallible, ConnectError>>,
+}
+
+impl SourceTask for JdbcSourceTask {
+    fn start<'a>(
+        &'a mut self,
+        context: SourceTaskContext,
+        config: &'a Config,
+    ) -> BoxFuture<'a, Result<(), ConnectError>> {
+        Box::pin(async move {
+            let settings = Settings::new(config)?;
+            let tables = TableName::parse_list(config.get(TASK_TABLES).map_or("", String::as_str));
+            let tables =
+                tables.ok_or_else(|| Problem::new(TASK_TABLES, "this is no list of tables"))?;
+            let mut feeds = Vec::new();
+            for origin in Origin::all(&settings, tables) {
+                feeds.push((
+                    Feed::new(&settings, origin, &*context.offsets)?,
+                    Schedule::new(Instant::now()),
+                ));
+            }
+            let ((out, batches), (noted, note)) =
+                (mpsc::channel(MAX_BATCHES_AHEAD), watch::channel(None));
+            let reader = Reader { settings, link: Link::new(noted), feeds, out };
+            self.0 = Some(Running {
+                batches,
+                note,
+                reader: AbortOnDropHandle::new(tokio::spawn(reader.run())),
+            });
+            Ok(())
+        })
+    }
+
+    fn poll(&mut self) -> BoxFuture<'_, Result<Vec<SourceRecord>, ConnectError>> {
+        Box::pin(async move {
+            let running =
+                self.0.as_mut().ok_or_else(|| ConnectError::fatal("the task does not run"))?;
+            match tokio::time::timeout(POLL, running.batches.recv()).await {
+                Err(_) => Ok(Vec::new()),
+                Ok(Some(batch)) => Ok(batch),
+                Ok(None) => {
+                    let ended = (&mut running.reader).await;
+                    self.0 = None;
+                    let Err(error) = ended.map_err(|error| {
+                        ConnectError::fatal(format!("the reader failed: {error}"))
+                    })?;
+                    Err(error)
+                }
+            }
+        })
+    }
+
+    fn note(&self) -> Option<String> {
+        self.0.as_ref()?.note.borrow().clone()
+    }
+
+    fn stop(&mut self) -> BoxFuture<'_, ()> {
+        self.0 = None;
+        Box::pin(std::future::ready(()))
+    }
+}

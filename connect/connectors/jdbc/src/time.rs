@@ -1,0 +1,124 @@
+//! Between instants and what wall clocks show, both in microseconds since 1970.
+
+use jiff::civil::DateTime;
+use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
+use jiff::{SignedDuration, Timestamp};
+
+use crate::cell::{Cell, SqlType};
+
+pub(crate) const SECOND_US: i64 = 1_000_000;
+pub(crate) const DAY_US: i64 = 86_400 * SECOND_US;
+
+const EPOCH: DateTime = DateTime::constant(1970, 1, 1, 0, 0, 0, 0);
+
+/// The date and time; none beyond the years -9999 to 9999.
+pub(crate) fn civil(us: i64) -> Option<DateTime> {
+    EPOCH.checked_add(SignedDuration::from_micros(us)).ok()
+}
+
+pub(crate) fn from_civil(time: DateTime) -> i64 {
+    // Twenty thousand years of microseconds fit.
+    time.duration_since(EPOCH).as_micros() as i64
+}
+
+/// The zone of the wall clocks that a database's columns hold. Times beyond the calendar, such as infinity, stay as they are.
+#[derive(Clone, Debug)]
+pub(crate) struct Zone(TimeZone);
+
+impl Zone {
+    /// Reads `Europe/Prague`, `UTC`, `+02:00` or `GMT+2`.
+    pub(crate) fn parse(name: &str) -> Option<Zone> {
+        let upper = name.to_ascii_uppercase();
+        let offset = upper.trim_start_matches("GMT").trim_start_matches("UTC");
+        let sign = match offset.chars().next() {
+            Some('+') => 1,
+            Some('-') => -1,
+            _ => return TimeZone::get(name).ok().map(Zone),
+        };
+        let (hours, minutes) = offset[1..].split_once(':').unwrap_or((&offset[1..], "0"));
+        let minutes =
+            i32::from(hours.parse::<u8>().ok()?) * 60 + i32::from(minutes.parse::<u8>().ok()?);
+        Some(Zone(Offset::from_seconds(sign * minutes * 60).ok()?.to_time_zone()))
+    }
+
+    pub(crate) fn wall_clock(&self, instant_us: i64) -> i64 {
+        let Ok(instant) = Timestamp::from_microsecond(instant_us) else { return instant_us };
+        instant_us + in_us(self.0.to_offset(instant))
+    }
+
+    /// The earliest instant that the wall clock may mean: going on from it never passes a row.
+    fn instant(&self, wall_clock_us: i64) -> i64 {
+        let offset = match self.offsets(wall_clock_us) {
+            AmbiguousOffset::Unambiguous { offset } => offset,
+            AmbiguousOffset::Gap { before, after } | AmbiguousOffset::Fold { before, after } => {
+                before.max(after)
+            }
+        };
+        wall_clock_us - in_us(offset)
+    }
+
+    /// The instant of a timestamp of either kind.
+    pub(crate) fn instant_of(&self, cell: &Cell) -> Option<i64> {
+        match cell {
+            Cell::Instant(us) => Some(*us),
+            Cell::WallClock(us) => Some(self.instant(*us)),
+            _ => None,
+        }
+    }
+
+    /// A timestamp of either kind as a column of this type takes it; any other cell as it is.
+    pub(crate) fn fit(&self, cell: Cell, column: SqlType) -> Cell {
+        match cell {
+            Cell::WallClock(us) if column == SqlType::Instant => Cell::Instant(self.instant(us)),
+            Cell::Instant(us) if column != SqlType::Instant => Cell::WallClock(self.wall_clock(us)),
+            cell => cell,
+        }
+    }
+
+    /// A time that the wall clock will not go back behind: itself, but for the hour that comes twice when summer time ends.
+    pub(crate) fn never_again(&self, wall_clock_us: i64) -> i64 {
+        match self.offsets(wall_clock_us) {
+            AmbiguousOffset::Fold { before, after } => {
+                wall_clock_us - (in_us(before) - in_us(after))
+            }
+            _ => wall_clock_us,
+        }
+    }
+
+    fn offsets(&self, wall_clock_us: i64) -> AmbiguousOffset {
+        let unchanged = AmbiguousOffset::Unambiguous { offset: Offset::UTC };
+        civil(wall_clock_us).map_or(unchanged, |time| self.0.to_ambiguous_timestamp(time).offset())
+    }
+}
+
+fn in_us(offset: Offset) -> i64 {
+    i64::from(offset.seconds()) * SECOND_US
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(text: &str) -> i64 {
+        from_civil(text.parse().unwrap())
+    }
+
+    #[test]
+    fn zones_are_read_as_java_writes_them() {
+        for name in ["Europe/Prague", "europe/prague", "+01:00", "GMT+1", "utc+01"] {
+            assert_eq!(Zone::parse(name).unwrap().wall_clock(0), 3600 * SECOND_US, "{name}");
+        }
+        assert_eq!(Zone::parse("UTC").unwrap().instant(i64::MAX), i64::MAX);
+        assert!(Zone::parse("Mars/Olympus").is_none() && Zone::parse("+").is_none());
+    }
+
+    #[test]
+    fn a_change_of_the_clocks_moves_no_position_forward() {
+        let prague = Zone::parse("Europe/Prague").unwrap();
+        let (skipped, twice) = (at("2025-03-30T02:30"), at("2025-10-26T02:30"));
+        assert!(prague.wall_clock(prague.instant(skipped)) <= skipped);
+        assert_eq!(prague.wall_clock(prague.instant(twice)), twice);
+        assert!(prague.never_again(twice) < at("2025-10-26T02:00"));
+        assert_eq!(prague.never_again(at("2025-10-26T03:00")), at("2025-10-26T03:00"));
+    }
+}

@@ -1,0 +1,113 @@
+//! `jdbc:` URLs. No error quotes any of a URL's text that might be a password.
+
+mod parameters;
+#[cfg(test)]
+mod tests;
+
+use std::fmt;
+
+use percent_encoding::percent_decode_str;
+
+pub(crate) use parameters::{Tls, TlsMode};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Product {
+    Postgres,
+    /// Also MariaDB.
+    MySql,
+}
+
+/// Text that `Debug` does not show.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct Secret(pub(crate) String);
+
+impl fmt::Debug for Secret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("[hidden]")
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum UrlError {
+    #[error("the URL must begin with jdbc:postgresql://, jdbc:mysql:// or jdbc:mariadb://")]
+    Scheme,
+    #[error("the URL must name one server, as host or host:port")]
+    Server,
+    #[error(
+        "the URL cannot be read; write /, ?, & and @ within a password as %2F, %3F, %26 and %40"
+    )]
+    Escapes,
+    #[error("the URL's parameter {0} is not supported; remove it")]
+    Unsupported(String),
+    #[error("the URL's parameter {0} has a value that is not known")]
+    Value(&'static str),
+    #[error(
+        "the URL asks to check who signed the server's certificate; name the file of that authority with sslrootcert or serverSslCert"
+    )]
+    NoAuthority,
+}
+
+/// Where a database is, and how to get in.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Url {
+    pub(crate) product: Product,
+    pub(crate) host: String,
+    pub(crate) port: u16,
+    pub(crate) database: Option<String>,
+    pub(crate) user: Option<String>,
+    pub(crate) password: Option<Secret>,
+    pub(crate) tls: Tls,
+    /// PostgreSQL's `search_path`.
+    pub(crate) current_schema: Option<String>,
+    /// What PostgreSQL shows as the name of the session.
+    pub(crate) application: Option<String>,
+}
+
+impl Url {
+    pub(crate) fn parse(text: &str) -> Result<Url, UrlError> {
+        let (scheme, rest) = text.trim().split_once("://").ok_or(UrlError::Scheme)?;
+        let (product, default_port) = match scheme.to_ascii_lowercase().as_str() {
+            "jdbc:postgresql" => (Product::Postgres, 5432),
+            "jdbc:mysql" | "jdbc:mariadb" => (Product::MySql, 3306),
+            _ => return Err(UrlError::Scheme),
+        };
+        let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
+        let (authority, database) = rest.split_once('/').unwrap_or((rest, ""));
+        // These are the rest of a password, or parameters after a wrong separator: they must not be shown as a database's name.
+        if database.contains(['@', '/', ';', '&', '=']) {
+            return Err(UrlError::Escapes);
+        }
+        let (login, server) = authority.rsplit_once('@').unwrap_or(("", authority));
+        let (user, password) = login.split_once(':').unwrap_or((login, ""));
+        let (host, port) = host_and_port(server, default_port).ok_or(UrlError::Server)?;
+        let mut url = Url {
+            product,
+            host: host.to_owned(),
+            port,
+            database: decode(database)?,
+            user: decode(user)?,
+            password: decode(password)?.map(Secret),
+            tls: Tls { mode: TlsMode::Prefer, authority: None },
+            current_schema: None,
+            application: None,
+        };
+        parameters::apply(&mut url, query)?;
+        Ok(url)
+    }
+}
+
+fn host_and_port(server: &str, default_port: u16) -> Option<(&str, u16)> {
+    let (host, port) = match server.strip_prefix('[') {
+        Some(rest) => rest.split_once(']')?,
+        None => server.split_at(server.find(':').unwrap_or(server.len())),
+    };
+    let port = if port.is_empty() { default_port } else { port.strip_prefix(':')?.parse().ok()? };
+    let is_name = host.chars().all(|c| c.is_ascii_alphanumeric() || "-._:".contains(c));
+    (is_name && !host.is_empty()).then_some((host, port))
+}
+
+/// None for empty text.
+fn decode(text: &str) -> Result<Option<String>, UrlError> {
+    let decoded = percent_decode_str(text).decode_utf8().map_err(|_| UrlError::Escapes)?;
+    Ok((!decoded.is_empty()).then(|| decoded.into_owned()))
+}

@@ -1,0 +1,131 @@
+//! A row that commits after rows with higher numbers or timestamps is read all the same.
+
+use crate::database::Database;
+use crate::worker::{Source, in_time};
+
+on_both!(
+    a_long_transaction_is_waited_for,
+    a_timestamp_that_was_taken_before_any_write_is_waited_for,
+    a_prepared_transaction_is_waited_for,
+    without_the_wait_the_row_is_skipped,
+);
+
+const TABLE: &str =
+    "CREATE TABLE items (id SERIAL_KEY, n int, at MOMENT NOT NULL DEFAULT CURRENT_TIMESTAMP(6))";
+const INSERT: &str = "INSERT INTO items (n) VALUES (0)";
+const WAITS: &str = "waits for the end of";
+
+async fn a_long_transaction_is_waited_for(db: Database) {
+    db.run(TABLE).await;
+    let mut long = db.client().await;
+    long.run(&format!("BEGIN; {INSERT}")).await;
+    db.run(INSERT).await;
+    let mut sources = Vec::new();
+    for mode in ["incrementing", "timestamp", "timestamp+incrementing"] {
+        sources.push(
+            Source::start(&db.config(&format!("mode={mode}; timestamp.column.name=at"))).await,
+        );
+    }
+    for source in &mut sources {
+        source.notes(WAITS).await;
+    }
+    long.run("COMMIT").await;
+    for source in &mut sources {
+        assert_eq!(source.ids(2).await, [1, 2]);
+    }
+}
+
+/// PostgreSQL takes the time at `BEGIN`. MySQL takes it when a statement begins, and this one then waits for a lock.
+async fn a_timestamp_that_was_taken_before_any_write_is_waited_for(db: Database) {
+    db.run(TABLE).await;
+    let (mut slow, mut holder) = (db.client().await, db.client().await);
+    let (go_on, told) = tokio::sync::oneshot::channel();
+    let slow = if db.is_postgres {
+        slow.run("BEGIN").await;
+        tokio::spawn(async move {
+            told.await.unwrap();
+            slow.run(&format!("{INSERT}; COMMIT")).await
+        })
+    } else {
+        holder.run("SELECT GET_LOCK(DATABASE(), 0)").await;
+        let slow = tokio::spawn(async move {
+            slow.run("INSERT INTO items (n) VALUES (GET_LOCK(DATABASE(), 600))").await
+        });
+        let waiting = "SELECT ID FROM information_schema.PROCESSLIST WHERE DB = DATABASE() AND STATE = 'User lock'";
+        in_time(async { while holder.run(waiting).await.is_empty() {} }).await;
+        slow
+    };
+    db.run(INSERT).await;
+    let mut source = Source::start(&db.config("mode=timestamp; timestamp.column.name=at")).await;
+    source.notes(WAITS).await;
+    let _ = go_on.send(());
+    drop(holder);
+    slow.await.unwrap();
+    assert_eq!(source.ids(2).await, [2, 1]);
+}
+
+async fn a_prepared_transaction_is_waited_for(db: Database) {
+    db.run(TABLE).await;
+    let mut long = db.client().await;
+    long.run(&format!("{}; {INSERT}", db.either("BEGIN", "XA START 'x'"))).await;
+    db.run(INSERT).await;
+    let mut source = Source::start(&db.config("mode=incrementing")).await;
+    source.notes(WAITS).await;
+    long.run(db.either("PREPARE TRANSACTION 'x'", "XA END 'x'; XA PREPARE 'x'")).await;
+    source.notes(db.either("prepared transaction", "InnoDB transaction")).await;
+    long.run(db.either("COMMIT PREPARED 'x'", "XA COMMIT 'x'")).await;
+    assert_eq!(source.ids(2).await, [1, 2]);
+}
+
+/// Shows that the other tests would notice.
+async fn without_the_wait_the_row_is_skipped(db: Database) {
+    db.run(TABLE).await;
+    let mut long = db.client().await;
+    long.run(&format!("BEGIN; {INSERT}")).await;
+    db.run(INSERT).await;
+    let mut source =
+        Source::start(&db.config("mode=incrementing; wait.for.open.transactions=false")).await;
+    assert_eq!(source.ids(1).await, [2]);
+    long.run(&format!("COMMIT; {INSERT}")).await;
+    assert_eq!(source.ids(1).await, [3]);
+}
+
+#[tokio::test]
+async fn a_number_that_was_taken_before_any_write_is_waited_for_and_later_work_is_not() {
+    let db = Database::postgres().await;
+    db.run(&format!("{TABLE}; {INSERT}")).await;
+    let (mut early, mut later, mut reading) =
+        (db.client().await, db.client().await, db.client().await);
+    reading.run("BEGIN; SELECT * FROM items").await;
+    assert_eq!(
+        early.run("BEGIN; SELECT nextval('items_id_seq'), txid_current_if_assigned()").await,
+        ["2|NULL"]
+    );
+    db.run(INSERT).await;
+    let mut source = Source::start(&db.config("mode=incrementing")).await;
+    source.notes(WAITS).await;
+    later.run(&format!("BEGIN; {INSERT}")).await;
+    db.run(INSERT).await;
+    early.run("INSERT INTO items (id) VALUES (2); COMMIT").await;
+    assert_eq!(source.ids(3).await, [1, 2, 3]);
+    later.run("COMMIT").await;
+    assert_eq!(source.ids(2).await, [4, 5]);
+}
+
+on_both!(no_row_of_many_writers_is_skipped);
+
+async fn no_row_of_many_writers_is_skipped(db: Database) {
+    db.run(TABLE).await;
+    let mut source = Source::start(&db.config("mode=incrementing; poll.interval.ms=1")).await;
+    let write = async |writer: u64| {
+        let mut client = db.client().await;
+        for round in 0..40 {
+            client.run(&format!("BEGIN; {INSERT}")).await;
+            tokio::time::sleep(std::time::Duration::from_millis((writer * 7 + round * 13) % 30))
+                .await;
+            client.run("COMMIT").await;
+        }
+    };
+    let (ids, _) = tokio::join!(source.ids(200), futures_util::future::join_all((0..5).map(write)));
+    assert_eq!(ids, (1..=200).collect::<Vec<_>>());
+}

@@ -1,0 +1,156 @@
+//! The sink's modes, its order, and what it does with failures.
+
+use connect_api::{ConnectRecord, Connector, Schema, SchemaAndValue, Value};
+use connect_jdbc::JdbcSinkConnector;
+
+use crate::database::Database;
+use crate::worker::{Sink, item, structure};
+
+on_both!(
+    a_batch_has_the_effect_of_its_records_one_by_one,
+    keys_come_from_kafka_the_key_or_the_value,
+    update_changes_only_rows_that_are_there,
+    columns_are_added_in_the_middle_of_a_batch,
+    bad_rows_are_reported_and_the_rest_is_written,
+    another_try_writes_nothing_twice,
+    a_missing_table_fails_the_task_and_reports_nothing,
+);
+
+const BY_KEY: &str =
+    "insert.mode=upsert; pk.mode=record_key; pk.fields=id; delete.enabled=true; auto.create=true";
+
+async fn a_batch_has_the_effect_of_its_records_one_by_one(db: Database) {
+    let mut sink = Sink::start(&db.config(BY_KEY)).await;
+    let (mut records, mut expected) = (vec![item(0, None)], std::collections::BTreeMap::new());
+    for at in 0..1500 {
+        let (id, name) = (if at < 700 { at } else { at * at % 101 }, format!("n{at}"));
+        if at > 700 && at % 11 < 3 {
+            expected.remove(&id);
+            records.push(item(id, None));
+        } else {
+            expected.insert(id, format!("{id}|{name}"));
+            records.push(item(id, Some(&name)));
+        }
+    }
+    assert_eq!(sink.put(records).await, []);
+    assert_eq!(
+        db.run("SELECT * FROM items ORDER BY id").await,
+        expected.into_values().collect::<Vec<_>>()
+    );
+}
+
+async fn keys_come_from_kafka_the_key_or_the_value(db: Database) {
+    let record = |region: &str, name| {
+        let key = structure(&[("region", Value::string(region)), ("id", Value::Int32(1))]);
+        ConnectRecord { key, ..item(1, name) }
+    };
+    let records = [
+        record("a", Some("x")),
+        record("A", Some("y")),
+        record("b", Some("y")),
+        record("c", Some("y")),
+    ];
+    let deletes = [record("b", None), record("c", None)];
+    for (table, pairs, rows) in [
+        ("plain", "insert.mode=insert; fields.whitelist=name", &["x", "y", "y", "y"][..]),
+        (
+            "kafka",
+            "pk.mode=kafka; fields.whitelist=id",
+            &["items|0|0|1", "items|0|1|1", "items|0|2|1", "items|0|3|1"],
+        ),
+        ("by_key", "pk.mode=record_key; delete.enabled=true", &["A|1|y", "a|1|x"]),
+        ("by_field", "pk.mode=record_value; pk.fields=id", &["1|y"]),
+        ("by_all", "pk.mode=record_value", &["1|x", "1|y"]),
+    ] {
+        let config = db.config(&format!(
+            "insert.mode=upsert; auto.create=true; table.name.format=${{topic}}_{table}; {pairs}"
+        ));
+        let reported =
+            Sink::start(&config).await.put(records.iter().chain(&deletes).cloned()).await;
+        assert_eq!(reported.len(), if table == "by_key" { 0 } else { 2 }, "{reported:?}");
+        let mut found = db.run(&format!("SELECT * FROM items_{table}")).await;
+        found.sort();
+        assert_eq!(found, rows, "{table}");
+    }
+}
+
+async fn update_changes_only_rows_that_are_there(db: Database) {
+    db.run(r#"CREATE TABLE items ("NAME" text, id int PRIMARY KEY); INSERT INTO items VALUES ('old', 1)"#).await;
+    let mut sink =
+        Sink::start(&db.config("insert.mode=UPDATE; pk.mode=record_value; pk.fields=id")).await;
+    assert_eq!(sink.put([item(1, Some("a")), item(2, Some("b")), item(1, Some("c"))]).await, []);
+    assert_eq!(db.run("SELECT * FROM items").await, ["c|1"]);
+}
+
+async fn columns_are_added_in_the_middle_of_a_batch(db: Database) {
+    let wider = |id| ConnectRecord {
+        value: structure(&[("name", Value::string("b")), ("age", Value::Int64(7))]),
+        ..item(id, None)
+    };
+    let mut fixed = Sink::start(&db.config(BY_KEY)).await;
+    let reported = fixed.put([item(1, Some("a")), wider(2)]).await;
+    assert_eq!(
+        reported,
+        [(1, "the table items has no column age; add it, or set auto.evolve to true".to_owned())]
+    );
+    let mut evolving = Sink::start(&db.config(&format!("{BY_KEY}; auto.evolve=true"))).await;
+    assert_eq!(evolving.put([item(2, Some("a")), wider(2), item(2, Some("c"))]).await, []);
+    assert_eq!(fixed.put([wider(3)]).await, []);
+    assert_eq!(db.run("SELECT * FROM items ORDER BY id").await, ["1|a|NULL", "2|c|7", "3|b|7"]);
+}
+
+async fn bad_rows_are_reported_and_the_rest_is_written(db: Database) {
+    let deferred = db.either("DEFERRABLE INITIALLY DEFERRED", "");
+    db.run(&format!(
+        "CREATE TABLE items (id int UNIQUE {deferred}, name varchar(3) NOT NULL, CHECK (id < 900))"
+    ))
+    .await;
+    let mut records: Vec<_> = (0..300).map(|id| item(id, Some("ok"))).collect();
+    records[0] = item(0, Some("too long"));
+    records[70] = item(69, Some("two"));
+    records[71] = item(999, Some("ok"));
+    records[150].value = SchemaAndValue::new(Schema::string(), Value::string("no struct"));
+    records[200].value = structure(&[("id", Value::string("many")), ("name", Value::string("ok"))]);
+    records[298].value = structure(&[("id", Value::Int32(298))]);
+    records[299].value = structure(&[("id", Value::Int32(299)), ("name", Value::Null)]);
+    let reported = Sink::start(&db.config("")).await.put(records).await;
+    assert_eq!(
+        reported.iter().map(|(at, _)| *at).collect::<Vec<_>>(),
+        [0, 70, 71, 150, 200, 298, 299]
+    );
+    assert_eq!(db.run("SELECT count(*), count(DISTINCT id) FROM items").await, ["293|293"]);
+}
+
+async fn another_try_writes_nothing_twice(db: Database) {
+    db.run("CREATE TABLE items (id int, name text)").await;
+    let mut sink = Sink::start(&db.config("batch.size=2")).await;
+    sink.put([item(0, Some("a"))]).await;
+    db.end_sessions().await;
+    let elsewhere = ConnectRecord { topic: "later".into(), ..item(4, Some("a")) };
+    let records = sink.consume((1..=3).map(|id| item(id, Some("a"))).chain([elsewhere]));
+    while !sink.task.put(&records).await.unwrap_err().to_string().contains("no table later") {}
+    db.run("CREATE TABLE later (id int, name text)").await;
+    sink.task.put(&records).await.unwrap();
+    assert_eq!(
+        db.run("SELECT id FROM items UNION ALL SELECT id FROM later ORDER BY id").await,
+        ["0", "1", "2", "3", "4"]
+    );
+}
+
+async fn a_missing_table_fails_the_task_and_reports_nothing(db: Database) {
+    let config = db.config("topics=items; max.retries=2");
+    let problem = "there is no table items; create it, or set auto.create to true";
+    assert_eq!(
+        JdbcSinkConnector.validate_live(&config),
+        [("table.name.format".to_owned(), problem.to_owned())]
+    );
+    let mut sink = Sink::start(&config).await;
+    let records = sink.consume([item(1, Some("a"))]);
+    for is_retriable in [true, true, false] {
+        let error = sink.task.put(&records).await.unwrap_err();
+        assert!(
+            error.is_retriable() == is_retriable && error.to_string().contains(problem),
+            "{error}"
+        );
+    }
+}
