@@ -86,8 +86,7 @@ pub(crate) fn define(own: impl IntoIterator<Item = ConfigKey>) -> ConfigDef {
     common.into_iter().chain(own).fold(ConfigDef::new(), ConfigDef::define)
 }
 
-/// The values of a configuration.
-#[derive(Debug)]
+/// The values of a configuration. It has no `Debug`, because the URL may have a password in it.
 pub(crate) struct Values(Parsed);
 
 impl Values {

@@ -23,6 +23,8 @@ mod keys;
 mod sink;
 mod source;
 mod table;
+#[cfg(test)]
+mod tests;
 mod time;
 mod url;
 

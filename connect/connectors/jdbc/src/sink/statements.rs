@@ -120,3 +120,70 @@ fn sql(dialect: &dyn Dialect, layout: &Layout, rows: usize) -> String {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use connect_api::Schema;
+
+    use super::super::field::{Field, Place};
+    use super::super::settings::Settings;
+    use super::*;
+    use crate::table::TableName;
+
+    /// The statements for rows of the columns `a` and `b`, with these values in both.
+    fn statements(
+        action: Action,
+        keys: usize,
+        values: impl Iterator<Item = Cell>,
+    ) -> Vec<(usize, String)> {
+        let url = ("connection.url".to_owned(), "jdbc:postgresql://me@db".to_owned());
+        let settings = Settings::new(&[url].into()).unwrap();
+        let fields = ["a", "b"]
+            .map(|name| Field::new(&settings, name, &Schema::int64(), Place::Offset).unwrap());
+        let layout = Arc::new(Layout {
+            table: TableName::new("s", "t"),
+            action,
+            fields: fields.into(),
+            keys,
+        });
+        let changes: Vec<_> =
+            values.map(|cell| Change { layout: Arc::clone(&layout), row: vec![cell; 2] }).collect();
+        let (mut rest, mut found) = (&changes[..], Vec::new());
+        while let Some(statement) = Statement::first(settings.database.dialect, rest) {
+            rest = &rest[statement.changes..];
+            found.push((statement.changes, statement.sql.replace('"', "")));
+        }
+        found
+    }
+
+    #[test]
+    fn each_action_has_its_statement() {
+        for (action, keys, sql) in [
+            (
+                Action::Upsert,
+                1,
+                "INSERT INTO s.t (a,b) VALUES ($1,$2),($3,$4) ON CONFLICT (a) DO UPDATE SET b=EXCLUDED.b",
+            ),
+            (Action::Update, 1, "UPDATE s.t SET b=$1 WHERE a=$2"),
+            (Action::Delete, 2, "DELETE FROM s.t WHERE (a=$1 AND b=$2) OR (a=$3 AND b=$4)"),
+        ] {
+            assert_eq!(statements(action, keys, (1..=2).map(Cell::Int))[0].1, sql);
+        }
+    }
+
+    #[test]
+    fn a_statement_ends_at_its_limits_and_before_a_key_comes_again() {
+        let sizes = |values: Vec<Cell>| -> Vec<usize> {
+            statements(Action::Upsert, 1, values.into_iter())
+                .iter()
+                .map(|(size, _)| *size)
+                .collect()
+        };
+        assert_eq!(sizes((0..300).map(Cell::Int).collect()), [256, 32, 8, 4]);
+        assert_eq!(sizes([1, 2, 1, 1].map(Cell::Int).into()), [2, 1, 1]);
+        assert_eq!(
+            sizes((0..2).map(|byte| Cell::Bytes(vec![byte; MAX_BYTES].into())).collect()),
+            [1, 1]
+        );
+    }
+}

@@ -50,7 +50,7 @@ async fn certificates_are_checked_as_the_url_asks(db: Database) {
         ("127.0.0.1", "sslmode=require".to_owned(), true),
         ("localhost", trusting("verify-full", "ca.pem"), true),
         ("localhost", trusting("verify-ca", "ca.pem"), true),
-        ("127.0.0.1", trusting("verify-ca", "ca.pem"), true),
+        ("127.0.0.1", trusting("verify-ca", "ca.pem"), db.is_postgres),
         ("127.0.0.1", trusting("verify-full", "ca.pem"), false),
         ("localhost", trusting("verify-ca", "stranger.pem"), false),
         ("localhost", "sslmode=verify-full".to_owned(), false),

@@ -22,6 +22,7 @@ macro_rules! on_both {
 mod conformance;
 mod connecting;
 mod database;
+mod example;
 mod late_commits;
 mod server;
 mod sink;

@@ -23,9 +23,9 @@ const STATEMENTS: &str = "
 const FIRST_READ_ONLY_ID: u64 = 1 << 48;
 
 pub(super) async fn list(conn: &mut Conn, watch: Watch) -> Result<OpenWork, Failure> {
-    let read_only: Option<bool> =
-        conn.query_first("SELECT @@read_only IN (1, 'ON')").await.map_err(failure)?;
-    if read_only == Some(true) {
+    let read_only: Option<String> =
+        conn.query_first("SELECT @@read_only").await.map_err(failure)?;
+    if !matches!(read_only.as_deref(), Some("0" | "OFF")) {
         return Err(on_replica());
     }
     let harmless = if watch == Watch::Numbers { "select%" } else { "" };

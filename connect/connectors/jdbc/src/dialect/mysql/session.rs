@@ -61,13 +61,13 @@ pub(super) async fn connect(url: &Url, purpose: Purpose) -> Result<Box<dyn Sessi
     Ok(Box::new(Connection(Some(conn.map_err(failure)?))))
 }
 
+/// Whenever the driver checks a certificate, it checks the host's name too: its switch against that has no effect.
 fn ssl_options(tls: &Tls) -> Option<SslOpts> {
     (tls.mode != TlsMode::Disable).then(|| {
         SslOpts::default()
             .with_root_certs(tls.authority.iter().map(|file| file.clone().into()).collect())
             .with_disable_built_in_roots(tls.authority.is_some())
             .with_danger_accept_invalid_certs(tls.mode < TlsMode::VerifyAuthority)
-            .with_danger_skip_domain_validation(tls.mode < TlsMode::VerifyHost)
     })
 }
 

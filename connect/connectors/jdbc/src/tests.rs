@@ -1,0 +1,82 @@
+//! What a person sees of the connectors without a database.
+
+use connect_api::Connector;
+use connect_api::config::{Config, ConfigKey};
+
+use crate::{JdbcSinkConnector, JdbcSourceConnector, keys};
+
+fn config(pairs: &str) -> Config {
+    let pairs = format!("connection.url=jdbc:mysql://db/shop connection.user=me {pairs}");
+    let pairs = pairs.split_whitespace().filter_map(|pair| pair.split_once('='));
+    pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
+}
+
+#[test]
+fn a_problem_is_told_at_its_key() {
+    let source = JdbcSourceConnector::default();
+    let cases: [(&dyn Connector, &str, &str); 15] = [
+        (&source, "", "mode"),
+        (&source, "mode=timestamp", "timestamp.column.name"),
+        (&source, "mode=bulk query=x", "topic.prefix"),
+        (&source, "mode=bulk query=x topic.prefix=t table.whitelist=a", "table.whitelist"),
+        (&source, "mode=bulk table.whitelist=a table.blacklist=b", "table.blacklist"),
+        (&source, "mode=bulk table.include.list=(", "table.include.list"),
+        (&source, "mode=bulk query.suffix=x", "query.suffix"),
+        (&source, "mode=bulk db.timezone=Mars", "db.timezone"),
+        (&source, "mode=bulk dialect.name=PostgreSqlDatabaseDialect", "dialect.name"),
+        (&JdbcSinkConnector, "connection.url=jdbc:sqlite:a.db", "connection.url"),
+        (&JdbcSinkConnector, "connection.user=", "connection.user"),
+        (&JdbcSinkConnector, "insert.mode=upsert", "pk.mode"),
+        (&JdbcSinkConnector, "delete.enabled=true pk.mode=kafka", "delete.enabled"),
+        (&JdbcSinkConnector, "pk.mode=kafka pk.fields=a", "pk.fields"),
+        (&JdbcSinkConnector, "table.name.format=a,b", "table.name.format"),
+    ];
+    for (connector, pairs, key) in cases {
+        let problems = connector.validate(&config(pairs));
+        assert_eq!(problems.iter().map(|(key, _)| key).collect::<Vec<_>>(), [key], "{pairs}");
+    }
+}
+
+#[test]
+fn the_topics_of_named_tables_are_known_beforehand() {
+    let config = config("mode=bulk topic.prefix=db- table.whitelist=shop.orders,items");
+    assert_eq!(
+        JdbcSourceConnector::default().uses(&config).topics_written,
+        ["db-orders", "db-items"]
+    );
+}
+
+#[test]
+fn debug_output_has_no_password() {
+    for pairs in ["connection.password=s3cret", "connection.url=jdbc:mysql://me:s3cret@db/shop"] {
+        let values = keys::Values::read(&keys::define([]), &config(pairs)).unwrap();
+        let database =
+            crate::database::Database::new(&values, crate::dialect::Purpose::Read).unwrap();
+        assert_eq!(database.url.password.as_ref().unwrap().0, "s3cret");
+        assert!(!format!("{database:?}").contains("s3cret"));
+    }
+}
+
+fn table_row(key: &ConfigKey) -> String {
+    let text = key.documentation.replace('|', "\\|");
+    let marks = [("Missing: ", "missing"), ("Differs: ", "differs")];
+    let mark = marks.iter().find(|(word, _)| text.contains(word)).map_or("works", |(_, mark)| mark);
+    let default = key.default.clone().flatten().filter(|default| !default.is_empty());
+    let default = default.map(|default| format!("`{default}`")).unwrap_or_default();
+    format!("| `{}` | {default} | {mark} | {text} |\n", key.name)
+}
+
+#[test]
+fn the_docs_have_the_keys_as_they_are_defined() {
+    let docs = include_str!("../../../../docs/jdbc.md");
+    let common = keys::define([]);
+    let own = [JdbcSourceConnector::default().config_def(), JdbcSinkConnector.config_def()];
+    let own = own.iter().map(|def| &def.keys()[common.keys().len()..]);
+    let tables = [common.keys()]
+        .into_iter()
+        .chain(own)
+        .map(|keys| keys.iter().map(table_row).collect::<String>());
+    let stale: Vec<String> =
+        tables.filter(|rows| !docs.contains(&format!("---|\n{rows}\n"))).collect();
+    assert!(stale.is_empty(), "docs/jdbc.md must have these tables:\n\n{}", stale.join("\n"));
+}
