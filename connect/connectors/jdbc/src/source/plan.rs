@@ -107,7 +107,7 @@ impl<'a> Plan<'a> {
                 ));
             }
             (None, Some((number, last))) if timestamp.is_none() => {
-                conditions.push(compare(number, ">", last))
+                conditions.push(compare(number, ">", last));
             }
             (None, _) => {}
         }

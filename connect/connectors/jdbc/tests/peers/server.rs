@@ -55,14 +55,11 @@ fn mysql() -> Server {
             "{common} --innodb-log-file-size=8M --auth-root-authentication-method=normal --skip-test-db"
         );
         prepare(&dir, Path::new("mariadb-install-db"), &options);
-        (
-            PathBuf::from("/usr/sbin/mariadbd"),
-            "--innodb-log-file-size=8M --character-set-server=utf8mb4",
-        )
+        (PathBuf::from("/usr/sbin/mariadbd"), "--innodb-log-file-size=8M")
     };
     let options = format!(
         "{common} {own} --bind-address=127.0.0.1 --socket=socket --performance-schema=OFF --innodb-flush-log-at-trx-commit=0 \
-         --default-time-zone=+00:00 --ssl-cert={0}/server.pem --ssl-key={0}/server.key",
+         --character-set-server=utf8mb4 --default-time-zone=+00:00 --ssl-cert={0}/server.pem --ssl-key={0}/server.key",
         dir.display()
     );
     serve(dir, &program, &options, "KILL")
@@ -117,7 +114,6 @@ fn prepare(dir: &Path, program: &Path, options: &str) {
     assert!(output.status.success(), "{} has failed: {output:?}", program.display());
 }
 
-#[expect(clippy::zombie_processes, reason = "the guard outlives this process")]
 fn serve(dir: PathBuf, program: &Path, options: &str, signal: &str) -> Server {
     let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     let mut guard = command(&dir, Path::new("sh"));

@@ -96,7 +96,8 @@ async fn an_endless_result_is_read_in_batches(db: Database) {
     let tables: Vec<String> = (0..20).map(|at| format!("items t{at}")).collect();
     let query = db.either(
         "SELECT generate_series(1, 2000000000) AS id".to_owned(),
-        format!("SELECT t0.id FROM {}", tables.join(",")),
+        // Without the hints MySQL plans for long, and then builds hash tables of it all.
+        format!("SELECT /*+ NO_BNL() */ STRAIGHT_JOIN t0.id FROM {}", tables.join(",")),
     );
     let mut source =
         Source::start(&db.config(&format!("mode=bulk; topic.prefix=t; query={query}"))).await;
