@@ -1,0 +1,189 @@
+//! Changes become statements that have the same effect as one statement for each change, in their order.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use super::layout::Layout;
+use super::settings::Action;
+use crate::cell::Cell;
+use crate::dialect::Dialect;
+
+/// Most rows in a statement; more gain nothing.
+const MAX_ROWS: usize = 256;
+
+/// Most parameters in a statement; the protocols count them in 16 bits.
+const MAX_PARAMETERS: usize = 30_000;
+
+/// Most bytes in a statement of several rows: well below MySQL's `max_allowed_packet`.
+const MAX_BYTES: usize = 1 << 20;
+
+/// What one record does to a table.
+#[derive(Debug)]
+pub(super) struct Change {
+    pub(super) layout: Arc<Layout>,
+    pub(super) row: Vec<Cell>,
+}
+
+/// The statement for some changes at the beginning of a list.
+#[derive(Debug)]
+pub(super) struct Statement<'a> {
+    pub(super) changes: usize,
+    pub(super) sql: String,
+    pub(super) parameters: Vec<&'a Cell>,
+}
+
+impl<'a> Statement<'a> {
+    pub(super) fn first(dialect: &dyn Dialect, changes: &'a [Change]) -> Option<Statement<'a>> {
+        let layout = &changes.first()?.layout;
+        // Few different sizes, so that the server's prepared statements are used again.
+        let changes = &changes[..1 << together(layout, changes).max(1).ilog2()];
+        let mut parameters: Vec<&Cell> = changes.iter().flat_map(|change| &change.row).collect();
+        if layout.action == Action::Update {
+            parameters.rotate_left(layout.keys);
+        }
+        Some(Statement {
+            changes: changes.len(),
+            sql: sql(dialect, layout, changes.len()),
+            parameters,
+        })
+    }
+}
+
+/// How many changes may share a statement.
+fn together(layout: &Arc<Layout>, changes: &[Change]) -> usize {
+    let most = if layout.action == Action::Update {
+        1
+    } else {
+        MAX_ROWS.min(MAX_PARAMETERS / layout.fields.len())
+    };
+    let (mut bytes, mut keys) = (0, HashSet::new());
+    let fits = |change: &&Change| {
+        bytes += change.row.iter().map(Cell::size).sum::<usize>();
+        Arc::ptr_eq(&change.layout, layout) && bytes <= MAX_BYTES
+    };
+    let alike = changes.iter().take(most).take_while(fits);
+    // PostgreSQL refuses to change a row twice in one statement.
+    alike
+        .take_while(|change| {
+            layout.action != Action::Upsert || keys.insert(&change.row[..layout.keys])
+        })
+        .count()
+}
+
+fn sql(dialect: &dyn Dialect, layout: &Layout, rows: usize) -> String {
+    let table = dialect.table(&layout.table);
+    let names: Vec<String> = layout.fields.iter().map(|field| dialect.quote(&field.name)).collect();
+    let (keys, others) = names.split_at(layout.keys);
+    let mut count = 0;
+    // `times` groups of one placeholder for each name, each after `name=` if `equals`.
+    let mut groups = |names: &[String], equals: bool, within: &str, times: usize, between: &str| {
+        let mut sql = String::new();
+        for at in 0..times * names.len() {
+            match (at, at % names.len()) {
+                (0, _) => {}
+                (_, 0) => sql.push_str(between),
+                _ => sql.push_str(within),
+            }
+            if equals {
+                sql.extend([&names[at % names.len()], "="]);
+            }
+            count += 1;
+            dialect.placeholder(&mut sql, count);
+        }
+        sql
+    };
+    match (layout.action, keys) {
+        (Action::Update, _) => {
+            format!(
+                "UPDATE {table} SET {} WHERE {}",
+                groups(others, true, ",", 1, ""),
+                groups(keys, true, " AND ", 1, "")
+            )
+        }
+        (Action::Delete, [key]) => {
+            format!("DELETE FROM {table} WHERE {key} IN ({})", groups(keys, false, "", rows, ","))
+        }
+        (Action::Delete, _) => {
+            format!("DELETE FROM {table} WHERE ({})", groups(keys, true, " AND ", rows, ") OR ("))
+        }
+        (Action::Insert | Action::Upsert, _) => {
+            let upsert = if layout.action == Action::Upsert {
+                dialect.upsert(keys, others)
+            } else {
+                String::new()
+            };
+            format!(
+                "INSERT INTO {table} ({}) VALUES ({}) {upsert}",
+                names.join(","),
+                groups(&names, false, ",", rows, "),(")
+            )
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use connect_api::Schema;
+
+    use super::super::field::{Field, Place};
+    use super::super::settings::Settings;
+    use super::*;
+    use crate::table::TableName;
+
+    /// The statements for rows of the columns `a` and `b`, with these values in both.
+    fn statements(
+        action: Action,
+        keys: usize,
+        values: impl Iterator<Item = Cell>,
+    ) -> Vec<(usize, String)> {
+        let url = ("connection.url".to_owned(), "jdbc:postgresql://me@db".to_owned());
+        let settings = Settings::new(&[url].into()).unwrap();
+        let fields = ["a", "b"]
+            .map(|name| Field::new(&settings, name, &Schema::int64(), Place::Offset).unwrap());
+        let layout = Arc::new(Layout {
+            table: TableName::new("s", "t"),
+            action,
+            fields: fields.into(),
+            keys,
+        });
+        let changes: Vec<_> =
+            values.map(|cell| Change { layout: Arc::clone(&layout), row: vec![cell; 2] }).collect();
+        let (mut rest, mut found) = (&changes[..], Vec::new());
+        while let Some(statement) = Statement::first(settings.database.dialect, rest) {
+            rest = &rest[statement.changes..];
+            found.push((statement.changes, statement.sql.replace('"', "")));
+        }
+        found
+    }
+
+    #[test]
+    fn each_action_has_its_statement() {
+        for (action, keys, sql) in [
+            (
+                Action::Upsert,
+                1,
+                "INSERT INTO s.t (a,b) VALUES ($1,$2),($3,$4) ON CONFLICT (a) DO UPDATE SET b=EXCLUDED.b",
+            ),
+            (Action::Update, 1, "UPDATE s.t SET b=$1 WHERE a=$2"),
+            (Action::Delete, 2, "DELETE FROM s.t WHERE (a=$1 AND b=$2) OR (a=$3 AND b=$4)"),
+        ] {
+            assert_eq!(statements(action, keys, (1..=2).map(Cell::Int))[0].1, sql);
+        }
+    }
+
+    #[test]
+    fn a_statement_ends_at_its_limits_and_before_a_key_comes_again() {
+        let sizes = |values: Vec<Cell>| -> Vec<usize> {
+            statements(Action::Upsert, 1, values.into_iter())
+                .iter()
+                .map(|(size, _)| *size)
+                .collect()
+        };
+        assert_eq!(sizes((0..300).map(Cell::Int).collect()), [256, 32, 8, 4]);
+        assert_eq!(sizes([1, 2, 1, 1].map(Cell::Int).into()), [2, 1, 1]);
+        assert_eq!(
+            sizes((0..2).map(|byte| Cell::Bytes(vec![byte; MAX_BYTES].into())).collect()),
+            [1, 1]
+        );
+    }
+}
