@@ -3,8 +3,8 @@
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
 use crate::commands::{
-    app, broker, completions, connect, consume, file, group, operator, plan, produce, streams,
-    topic, up, verify,
+    app, broker, completions, connect, consume, file, group, operator, plan, produce, registry,
+    streams, topic, up, verify,
 };
 
 const EXAMPLES: &str = "\
@@ -62,6 +62,7 @@ pub(crate) enum Command {
     App(app::AppArgs),
     Broker(broker::BrokerArgs),
     Connect(connect::ConnectArgs),
+    Registry(registry::RegistryArgs),
     Streams(streams::StreamsArgs),
     Operator(operator::OperatorArgs),
     File(file::FileArgs),
@@ -72,7 +73,11 @@ impl Command {
     /// Servers tell what they do; tools speak up only when something is wrong.
     pub(crate) fn default_log_level(&self) -> &'static str {
         match self {
-            Self::Broker(_) | Self::Connect(_) | Self::Streams(_) | Self::Operator(_) => "info",
+            Self::Broker(_)
+            | Self::Connect(_)
+            | Self::Registry(_)
+            | Self::Streams(_)
+            | Self::Operator(_) => "info",
             Self::Up(_) => "warn",
             _ => "error",
         }

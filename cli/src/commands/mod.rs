@@ -11,6 +11,7 @@ pub(crate) mod group;
 pub(crate) mod operator;
 pub(crate) mod plan;
 pub(crate) mod produce;
+pub(crate) mod registry;
 pub(crate) mod streams;
 pub(crate) mod topic;
 pub(crate) mod up;
@@ -37,6 +38,7 @@ pub(crate) async fn run(command: Command, console: &Console) -> anyhow::Result<E
         Command::App(args) => app::run(args, console),
         Command::Broker(args) => broker::run(args).await,
         Command::Connect(args) => connect::run(args).await,
+        Command::Registry(args) => registry::run(args).await,
         Command::Streams(args) => streams::run(args).await,
         Command::Operator(args) => operator::run(args).await,
         Command::File(args) => file::run(&args),

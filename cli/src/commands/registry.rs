@@ -1,0 +1,69 @@
+//! `vltava registry`: one instance of the schema registry in the foreground.
+
+use std::net::SocketAddr;
+use std::process::ExitCode;
+
+use ::registry::{Registry, RegistryConfig};
+use clap::Args;
+
+use crate::shutdown;
+
+const EXAMPLES: &str = "\
+Examples:
+  vltava registry --bootstrap 127.0.0.1:9092
+  vltava registry --bootstrap kafka:9092 --listen 0.0.0.0:8081 \\
+      --advertise-url http://registry-1:8081
+  curl http://127.0.0.1:8081/subjects";
+
+/// Run a schema registry
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct RegistryArgs {
+    /// Addresses of brokers, separated by commas; one that answers is enough
+    #[arg(
+        short,
+        long,
+        env = "VLTAVA_BOOTSTRAP",
+        value_name = "HOST:PORT",
+        default_value = "127.0.0.1:9092"
+    )]
+    bootstrap: String,
+    /// Address of the REST API
+    #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:8081")]
+    listen: SocketAddr,
+    /// URL at which other instances reach this one; without it the address listened on
+    #[arg(long, value_name = "URL")]
+    advertise_url: Option<String>,
+    /// Topic that keeps the schemas
+    #[arg(long, value_name = "TOPIC", default_value = "_schemas")]
+    topic: String,
+    /// Replicas of the topic if it has to be made; without it 3, or as many as there are brokers
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
+    replication_factor: Option<i16>,
+    /// Group in which the instances elect the one that writes
+    #[arg(long, value_name = "GROUP", default_value = "schema-registry")]
+    group_id: String,
+    /// Compatibility level that counts until one is set with PUT /config
+    #[arg(long, value_name = "LEVEL", default_value = "BACKWARD")]
+    compatibility: String,
+}
+
+pub(crate) async fn run(args: RegistryArgs) -> anyhow::Result<ExitCode> {
+    let stop = shutdown::on_signal()?;
+    let mut config = RegistryConfig::new(&args.bootstrap);
+    config.listen = args.listen;
+    config.advertised_url = args.advertise_url;
+    config.topic = args.topic;
+    config.replication_factor = args.replication_factor;
+    config.group_id = args.group_id;
+    config.compatibility = args.compatibility;
+    let Some(started) = stop.run_until_cancelled(Registry::start(config)).await else {
+        return Ok(ExitCode::SUCCESS);
+    };
+    let registry = started?;
+    tracing::info!(rest = %registry.addr(), "the schema registry serves");
+    stop.cancelled().await;
+    registry.shutdown().await;
+    tracing::info!("the schema registry has stopped");
+    Ok(ExitCode::SUCCESS)
+}

@@ -1,0 +1,38 @@
+//! [`RegistryConfig`].
+
+use std::net::{Ipv4Addr, SocketAddr};
+
+/// Settings of one instance. Instances of one registry have the same `topic` and `group_id`.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct RegistryConfig {
+    /// Addresses of brokers, separated by commas.
+    pub bootstrap: String,
+    /// Address of the REST API; port 0 takes a free one. Default `127.0.0.1:8081`.
+    pub listen: SocketAddr,
+    /// The `http://` URL at which other instances reach this one. Default: the address listened on, if that is a single one.
+    pub advertised_url: Option<String>,
+    /// Where the schemas are kept. Default `_schemas`.
+    pub topic: String,
+    /// Of a topic that has to be made. Default: 3, or the number of brokers if that is less.
+    pub replication_factor: Option<i16>,
+    /// The group in which the instances elect their leader. Default `schema-registry`.
+    pub group_id: String,
+    /// The compatibility level that counts until one is set over REST. Default `BACKWARD`.
+    pub compatibility: String,
+}
+
+impl RegistryConfig {
+    /// The defaults, with these brokers.
+    pub fn new(bootstrap: &str) -> RegistryConfig {
+        RegistryConfig {
+            bootstrap: bootstrap.to_owned(),
+            listen: (Ipv4Addr::LOCALHOST, 8081).into(),
+            advertised_url: None,
+            topic: "_schemas".to_owned(),
+            replication_factor: None,
+            group_id: "schema-registry".to_owned(),
+            compatibility: "BACKWARD".to_owned(),
+        }
+    }
+}

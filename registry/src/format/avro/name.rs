@@ -1,0 +1,38 @@
+//! Names of records, enums and fixed types.
+
+use std::fmt;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub(super) struct Name {
+    /// Empty for none.
+    pub(super) space: String,
+    pub(super) simple: String,
+}
+
+impl Name {
+    /// A name without a dot is in the namespace `space`.
+    pub(super) fn new(text: &str, space: &str) -> Name {
+        let (space, simple) = text.rsplit_once('.').unwrap_or((space, text));
+        Name { space: space.to_owned(), simple: simple.to_owned() }
+    }
+
+    /// How the name is written inside the namespace `space`.
+    pub(super) fn within(&self, space: &str) -> String {
+        match self.space.as_str() {
+            own if own == space => self.simple.clone(),
+            own => format!("{own}.{}", self.simple),
+        }
+    }
+}
+
+impl fmt::Display for Name {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.within(""))
+    }
+}
+
+/// Whether a text can name a type, a field or a symbol. Letters of all scripts count, as they do for Avro's Java library.
+pub(super) fn is_valid(text: &str) -> bool {
+    text.starts_with(|first: char| first.is_alphabetic() || first == '_')
+        && text.chars().all(|c| c.is_alphanumeric() || c == '_')
+}

@@ -1,0 +1,39 @@
+//! Keywords about arrays.
+
+use serde_json::Value;
+
+use super::compare::{Walk, accepts};
+use super::node::Node;
+use super::scalars::sizes;
+
+pub(super) fn compare(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
+    sizes(walk, "Items", reader, writer, path);
+    let is_unique = |node: Node<'_>| node.get("uniqueItems") == Some(&Value::Bool(true));
+    if is_unique(reader) && !is_unique(writer) {
+        let what = "the writer may repeat items";
+        walk.report("UNIQUE_ITEMS_ADDED", &format!("{path}/uniqueItems"), what);
+    }
+    // One position more stands for all that follow.
+    let positions =
+        reader.list(keywords(reader).0).len().max(writer.list(keywords(writer).0).len());
+    for position in 0..=positions {
+        let (item, place) = item_at(reader, position);
+        accepts(walk, item, item_at(writer, position).0, &format!("{path}/{place}"));
+    }
+}
+
+/// The keywords for the first items, one by one, and for the others. Draft 2020-12 has changed them.
+fn keywords(node: Node<'_>) -> (&'static str, &'static str) {
+    match node.get("items") {
+        Some(Value::Array(_)) => ("items", "additionalItems"),
+        _ => ("prefixItems", "items"),
+    }
+}
+
+fn item_at(node: Node<'_>, position: usize) -> (Node<'_>, String) {
+    let (first, others) = keywords(node);
+    match node.list(first).get(position) {
+        Some(item) => (node.child(Some(item)), format!("{first}/{position}")),
+        None => (node.child(node.get(others)), others.to_owned()),
+    }
+}

@@ -1,0 +1,152 @@
+//! Takes `$ref`, `allOf`, `anyOf` and `oneOf` apart, until keywords can be compared with keywords.
+//!
+//! Paths are JSON pointers into the reader's schema, with references replaced by what they stand for.
+
+use serde_json::Value;
+
+use super::node::{Identity, Node};
+use super::{Schema, arrays, objects, scalars};
+use crate::format::Incompatibility;
+
+/// A pair is a condition of the reader (its node and keyword), and a node of the writer.
+pub(super) type Walk = crate::format::walk::Walk<(Identity, &'static str, Identity)>;
+
+/// Keywords that have no rule of their own: the reader may have one only if the writer has it with the same value.
+const UNCHANGED: [&str; 13] = [
+    "not",
+    "if",
+    "then",
+    "else",
+    "contains",
+    "minContains",
+    "maxContains",
+    "propertyNames",
+    "dependentSchemas",
+    "unevaluatedItems",
+    "unevaluatedProperties",
+    "$dynamicRef",
+    "$recursiveRef",
+];
+
+pub(in crate::format) fn compare(reader: &Schema, writer: &Schema) -> Vec<Incompatibility> {
+    let mut walk = Walk::new();
+    accepts(&mut walk, Node::root(reader), Node::root(writer), "");
+    walk.finish()
+}
+
+/// Reports why `reader` may refuse a value that `writer` allows.
+pub(super) fn accepts(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
+    walk.once((reader.identity(), "all", writer.identity()), |walk| {
+        for (conjunct, path) in reader.conjuncts(path) {
+            accepts(walk, conjunct, writer, &path);
+        }
+        for (keyword, _) in reader.choices() {
+            follows(walk, Condition { reader, keyword, path }, writer);
+        }
+        follows(walk, Condition { reader, keyword: "", path }, writer);
+    });
+}
+
+/// One `anyOf` or `oneOf` of the reader, or with an empty keyword all its plain keywords.
+#[derive(Clone, Copy)]
+struct Condition<'a> {
+    reader: Node<'a>,
+    keyword: &'static str,
+    path: &'a str,
+}
+
+/// A condition holds if it follows from any one part of the writer's schema. What is told is why it does not from the last.
+fn follows(walk: &mut Walk, condition: Condition<'_>, writer: Node<'_>) {
+    walk.once((condition.reader.identity(), condition.keyword, writer.identity()), |walk| {
+        let conjuncts = writer.conjuncts("").into_iter().map(|(conjunct, _)| vec![conjunct]);
+        let choices =
+            writer.choices().map(|(_, all)| all.iter().map(|v| writer.beside(v)).collect());
+        let parts: Vec<Vec<Node<'_>>> = conjuncts.chain(choices).collect();
+        let from_each = |walk: &mut Walk, branches: &[Node<'_>]| {
+            branches.iter().for_each(|branch| follows(walk, condition, *branch));
+        };
+        let Some((last, others)) = parts.split_last() else {
+            return directly(walk, condition, writer);
+        };
+        if !walk.fits(|walk| directly(walk, condition, writer))
+            && !others.iter().any(|part| walk.fits(|walk| from_each(walk, part)))
+        {
+            from_each(walk, last);
+        }
+    });
+}
+
+fn directly(walk: &mut Walk, Condition { reader, keyword, path }: Condition<'_>, writer: Node<'_>) {
+    if keyword.is_empty() {
+        return keywords(walk, reader, writer, path);
+    }
+    let branches = || {
+        let all = reader.list(keyword).iter().enumerate();
+        all.map(|(index, value)| (reader.beside(value), format!("{path}/{keyword}/{index}")))
+    };
+    let any_accepts = |walk: &mut Walk, writer| {
+        branches().any(|(branch, path)| walk.fits(|walk| accepts(walk, branch, writer, &path)))
+    };
+    if any_accepts(walk, writer) {
+        return;
+    }
+    // Each of the writer's types may have a branch of its own.
+    for type_ in writer.types() {
+        let mut writer = writer;
+        writer.only = Some(type_);
+        if any_accepts(walk, writer) {
+            continue;
+        }
+        let mut meant = branches().filter(|(branch, _)| branch.allows(type_));
+        match (meant.next(), meant.next()) {
+            (Some((branch, path)), None) => accepts(walk, branch, writer, &path),
+            _ => {
+                let what = format!("no branch accepts every {type_} that is written");
+                walk.report("SUM_TYPE_NARROWED", &format!("{path}/{keyword}"), what);
+            }
+        }
+    }
+}
+
+fn keywords(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
+    if writer.types().next().is_none() {
+        return;
+    }
+    if !scalars::values(walk, reader, writer, path) {
+        return;
+    }
+    let lost: Vec<_> = writer.types().filter(|type_| !reader.allows(type_)).collect();
+    if !lost.is_empty() {
+        let what = format!("values of the types {lost:?} are written and not accepted");
+        return walk.report("TYPE_NARROWED", path, what);
+    }
+    if writer.allows("integer") || writer.allows("number") {
+        scalars::numbers(walk, reader, writer, path);
+    }
+    if writer.allows("string") {
+        scalars::strings(walk, reader, writer, path);
+    }
+    if writer.allows("array") {
+        arrays::compare(walk, reader, writer, path);
+    }
+    if writer.allows("object") {
+        objects::compare(walk, reader, writer, path);
+    }
+    for keyword in UNCHANGED {
+        unchanged(walk, keyword, reader.get(keyword), writer.get(keyword), path);
+    }
+}
+
+/// Reports a condition that only the reader has, or has in another form.
+pub(super) fn unchanged(
+    walk: &mut Walk,
+    keyword: &str,
+    reader: Option<&Value>,
+    writer: Option<&Value>,
+    path: &str,
+) {
+    if reader.is_some() && reader != writer {
+        let what = format!("the writer does not have the same \"{keyword}\"");
+        walk.report("CONDITION_CHANGED", &format!("{path}/{keyword}"), what);
+    }
+}

@@ -1,0 +1,111 @@
+//! A part of a schema, seen as conditions that all have to hold.
+
+use serde_json::Value;
+
+use super::{Schema, TYPES};
+
+static ANYTHING: Value = Value::Bool(true);
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Node<'a> {
+    schema: &'a Schema,
+    document: usize,
+    pub(super) value: &'a Value,
+    /// Only the values of this type are looked at.
+    pub(super) only: Option<&'static str>,
+}
+
+/// Tells nodes of one schema apart.
+pub(super) type Identity = (*const Value, Option<&'static str>);
+
+impl<'a> Node<'a> {
+    pub(super) fn root(schema: &'a Schema) -> Node<'a> {
+        let value = schema.documents.first().map_or(&ANYTHING, |document| &document.root);
+        Node { schema, document: 0, value, only: None }
+    }
+
+    pub(super) fn identity(self) -> Identity {
+        (self.value, self.only)
+    }
+
+    pub(super) fn get(self, keyword: &str) -> Option<&'a Value> {
+        self.value.get(keyword)
+    }
+
+    pub(super) fn number(self, keyword: &str) -> Option<f64> {
+        self.get(keyword)?.as_f64()
+    }
+
+    pub(super) fn list(self, keyword: &str) -> &'a [Value] {
+        self.get(keyword).and_then(Value::as_array).map_or(&[], Vec::as_slice)
+    }
+
+    pub(super) fn members(
+        self,
+        keyword: &str,
+    ) -> impl Iterator<Item = (&'a String, &'a Value)> + use<'a> {
+        self.get(keyword).and_then(Value::as_object).into_iter().flatten()
+    }
+
+    /// The schema of a property or an item. One that is missing accepts anything.
+    pub(super) fn child(self, value: Option<&'a Value>) -> Node<'a> {
+        Node { value: value.unwrap_or(&ANYTHING), only: None, ..self }
+    }
+
+    /// Another schema for the same value.
+    pub(super) fn beside(self, value: &'a Value) -> Node<'a> {
+        Node { value, ..self }
+    }
+
+    /// The schemas that hold beside the node's own keywords, with their places.
+    pub(super) fn conjuncts(self, path: &str) -> Vec<(Node<'a>, String)> {
+        let target = self.get("$ref").and_then(Value::as_str);
+        let target = target.and_then(|target| self.schema.resolve(self.document, target));
+        let target =
+            target.map(|(document, value)| (Node { document, value, ..self }, path.to_owned()));
+        let all = self.list("allOf").iter().enumerate();
+        target
+            .into_iter()
+            .chain(all.map(|(i, v)| (self.beside(v), format!("{path}/allOf/{i}"))))
+            .collect()
+    }
+
+    /// The lists of schemas of which one has to hold. That `oneOf` allows no second one is not looked at.
+    pub(super) fn choices(self) -> impl Iterator<Item = (&'static str, &'a [Value])> {
+        let present = ["anyOf", "oneOf"].into_iter().filter(move |key| self.get(key).is_some());
+        present.map(move |keyword| (keyword, self.list(keyword)))
+    }
+
+    /// The values that `const` or `enum` allow.
+    pub(super) fn values(self) -> Option<&'a [Value]> {
+        let listed = || self.get("enum").map(|_| self.list("enum"));
+        self.get("const").map(std::slice::from_ref).or_else(listed)
+    }
+
+    /// The types that the node's own keywords allow. Here "number" stands for numbers that are not whole.
+    pub(super) fn types(self) -> impl Iterator<Item = &'static str> {
+        TYPES.into_iter().filter(move |type_| self.allows(type_))
+    }
+
+    pub(super) fn allows(self, type_: &str) -> bool {
+        let covers = |name: &Value| name == type_ || (name == "number" && type_ == "integer");
+        self.value != &Value::Bool(false)
+            && self.only.is_none_or(|only| only == type_)
+            && self.values().is_none_or(|values| values.iter().any(|value| type_of(value) == type_))
+            && self
+                .get("type")
+                .is_none_or(|name| covers(name) || self.list("type").iter().any(covers))
+    }
+}
+
+pub(super) fn type_of(value: &Value) -> &'static str {
+    match value {
+        Value::Null => "null",
+        Value::Bool(_) => "boolean",
+        Value::Number(number) if number.as_f64().is_some_and(|n| n.fract() == 0.0) => "integer",
+        Value::Number(_) => "number",
+        Value::String(_) => "string",
+        Value::Array(_) => "array",
+        Value::Object(_) => "object",
+    }
+}

@@ -1,0 +1,70 @@
+//! Keywords about single values: lists of them, numbers, strings and sizes.
+
+use serde_json::Value;
+
+use super::compare::{Walk, unchanged};
+use super::node::{Node, type_of};
+
+/// Whether the reader's `enum` or `const`, if it has one, has every value that is written.
+pub(super) fn values(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) -> bool {
+    let Some(accepted) = reader.values() else { return true };
+    let accepted: std::collections::HashSet<&Value> = accepted.iter().collect();
+    let what = match writer.values() {
+        None => "the reader accepts listed values only, and the writer has no list".to_owned(),
+        Some(written) => {
+            let is_lost = |v: &&Value| !accepted.contains(v) && writer.allows(type_of(v));
+            let Some(lost) = written.iter().find(is_lost) else { return true };
+            format!("the value {lost} is written and not accepted")
+        }
+    };
+    walk.report("ENUM_ARRAY_NARROWED", path, what);
+    false
+}
+
+pub(super) fn numbers(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
+    for (keyword, exclusive, sign, kind) in [
+        ("maximum", "exclusiveMaximum", 1.0, "MAXIMUM_DECREASED"),
+        ("minimum", "exclusiveMinimum", -1.0, "MINIMUM_INCREASED"),
+    ] {
+        // As an upper bound, and whether that is allowed itself: the lesser of two is the stricter.
+        let bound = |node: Node<'_>| {
+            let is_allowed = node.get(exclusive) != Some(&Value::Bool(true));
+            let plain =
+                node.number(keyword).map_or((f64::INFINITY, true), |n| (n * sign, is_allowed));
+            let strict = node.number(exclusive).map(|n| (n * sign, false));
+            strict.filter(|strict| *strict < plain).unwrap_or(plain)
+        };
+        if bound(reader) < bound(writer) {
+            let what =
+                format!("numbers beyond {} are written and not accepted", bound(reader).0 * sign);
+            walk.report(kind, &format!("{path}/{keyword}"), what);
+        }
+    }
+    if let Some(divisor) = reader.number("multipleOf") {
+        let step = writer.number("multipleOf").or((!writer.allows("number")).then_some(1.0));
+        // Decimal fractions are not exact.
+        let is_whole = |n: f64| n.round() >= 1.0 && (n - n.round()).abs() < 1e-9;
+        if !step.is_some_and(|step| is_whole(step / divisor)) {
+            let what = format!("numbers are written that are no multiples of {divisor}");
+            walk.report("MULTIPLE_OF_CHANGED", &format!("{path}/multipleOf"), what);
+        }
+    }
+}
+
+pub(super) fn strings(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
+    sizes(walk, "Length", reader, writer, path);
+    unchanged(walk, "pattern", reader.get("pattern"), writer.get("pattern"), path);
+}
+
+/// Compares `min…` and `max…` of `Length`, `Items` or `Properties`.
+pub(super) fn sizes(walk: &mut Walk, of: &str, reader: Node<'_>, writer: Node<'_>, path: &str) {
+    for (end, sign, absent) in [("min", -1.0, 0.0), ("max", 1.0, f64::INFINITY)] {
+        let keyword = format!("{end}{of}");
+        let limit = |node: Node<'_>| node.number(&keyword).unwrap_or(absent);
+        if limit(reader) * sign < limit(writer) * sign {
+            let what =
+                format!("the reader's limit is {}, the writer's {}", limit(reader), limit(writer));
+            walk.report("SIZE_NARROWED", &format!("{path}/{keyword}"), what);
+        }
+    }
+}

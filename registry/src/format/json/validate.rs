@@ -1,0 +1,95 @@
+//! Whether the keywords of a schema have values of the right kind. Unknown keywords are allowed, as in every draft.
+
+use serde_json::Value;
+
+use super::{Document, TYPES};
+use crate::format::InvalidSchema;
+
+impl Document {
+    /// Also notes the anchors and references on its way.
+    pub(super) fn validate(&mut self, schema: &Value, path: &str) -> Result<(), InvalidSchema> {
+        let keywords = match schema {
+            Value::Bool(_) => return Ok(()),
+            Value::Object(keywords) => keywords,
+            _ => return Err(InvalidSchema::at(path, "a schema must be an object, true or false")),
+        };
+        for (keyword, value) in keywords {
+            let place = below(path, keyword);
+            if let Some(expected) = misfit(keyword, value) {
+                return Err(InvalidSchema::at(&place, format!("\"{keyword}\" must be {expected}")));
+            }
+            match (keyword.as_str(), value) {
+                ("$ref", Value::String(target)) => self.references.push((place, target.clone())),
+                ("$id" | "id", Value::String(id)) => {
+                    self.anchors.insert(id.trim_end_matches('#').to_owned(), path.to_owned());
+                }
+                ("$anchor", Value::String(name)) => {
+                    self.anchors.insert(format!("#{name}"), path.to_owned());
+                }
+                ("allOf" | "anyOf" | "oneOf" | "prefixItems" | "items", Value::Array(all)) => {
+                    for (index, schema) in all.iter().enumerate() {
+                        self.validate(schema, &format!("{place}/{index}"))?;
+                    }
+                }
+                (
+                    "properties" | "patternProperties" | "definitions" | "$defs"
+                    | "dependentSchemas",
+                    Value::Object(all),
+                ) => {
+                    for (name, schema) in all {
+                        self.validate(schema, &below(&place, name))?;
+                    }
+                }
+                (
+                    "items"
+                    | "additionalItems"
+                    | "additionalProperties"
+                    | "contains"
+                    | "not"
+                    | "if"
+                    | "then"
+                    | "else"
+                    | "propertyNames"
+                    | "unevaluatedItems"
+                    | "unevaluatedProperties",
+                    _,
+                ) => self.validate(value, &place)?,
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The JSON pointer of a member.
+pub(super) fn below(path: &str, name: &str) -> String {
+    format!("{path}/{}", name.replace('~', "~0").replace('/', "~1"))
+}
+
+/// What a keyword's value must be, if it is not that.
+fn misfit(keyword: &str, value: &Value) -> Option<&'static str> {
+    let all = |fits: fn(&Value) -> bool| value.as_array().is_some_and(|all| all.iter().all(fits));
+    let is_type = |value: &Value| value.as_str().is_some_and(|name| TYPES.contains(&name));
+    let (fits, expected) = match keyword {
+        "type" => (
+            is_type(value) || all(is_type),
+            "null, boolean, integer, number, string, array or object, or an array of those",
+        ),
+        "required" => (all(Value::is_string), "an array of strings"),
+        "enum" | "allOf" | "anyOf" | "oneOf" | "prefixItems" => (value.is_array(), "an array"),
+        "properties" | "patternProperties" | "definitions" | "$defs" | "dependencies"
+        | "dependentRequired" | "dependentSchemas" => (value.is_object(), "an object"),
+        "$ref" | "pattern" => (value.is_string(), "a string"),
+        "minimum" | "maximum" => (value.is_number(), "a number"),
+        "exclusiveMinimum" | "exclusiveMaximum" => {
+            (value.is_number() || value.is_boolean(), "a number")
+        }
+        "multipleOf" => (value.as_f64().is_some_and(|n| n > 0.0), "a number above 0"),
+        "minLength" | "maxLength" | "minItems" | "maxItems" | "minProperties" | "maxProperties" => {
+            (value.as_f64().is_some_and(|n| n >= 0.0 && n.fract() == 0.0), "a whole number from 0")
+        }
+        "uniqueItems" => (value.is_boolean(), "true or false"),
+        _ => return None,
+    };
+    (!fits).then_some(expected)
+}

@@ -1,0 +1,58 @@
+//! Protobuf schemas (proto2 and proto3): as text, or as a file descriptor in base64, which clients outside Java send.
+
+mod compare;
+mod compile;
+mod options;
+mod print;
+mod print_message;
+#[cfg(test)]
+mod tests;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+
+use super::{Import, InvalidSchema, Model, Parsed};
+pub(super) use compare::compare;
+use compile::{Source, compile};
+
+#[derive(Debug)]
+pub(super) struct Schema {
+    file: protox::prost_reflect::FileDescriptor,
+    /// The file's descriptor, without the places of things in the text.
+    descriptor: Vec<u8>,
+}
+
+impl Schema {
+    pub(super) fn serialized(&self) -> String {
+        STANDARD.encode(&self.descriptor)
+    }
+}
+
+pub(super) fn parse(text: &str, imports: &[Import<'_>]) -> Result<Parsed, InvalidSchema> {
+    let source = Source::new(text);
+    let given = compile(source.clone(), imports)?;
+    let printed = print::text(&given.file, false);
+    // What is stored must mean what was sent, so the printed form is read again.
+    let (canonical, schema) = match (compile(Source::Text(printed.clone()), imports), source) {
+        (Ok(again), Source::Descriptor(_)) => (printed, again),
+        (Ok(again), Source::Text(_)) if again.descriptor == given.descriptor => (printed, again),
+        (Err(error), Source::Descriptor(_)) => {
+            return Err(InvalidSchema(format!(
+                "the descriptor cannot be stored; send the text: {error}"
+            )));
+        }
+        // It has something that is not printed, such as a group.
+        (_, Source::Text(text)) => {
+            return Ok(Parsed {
+                normalized: text.clone(),
+                canonical: text,
+                model: Model::Protobuf(given),
+            });
+        }
+    };
+    Ok(Parsed {
+        canonical,
+        normalized: print::text(&schema.file, true),
+        model: Model::Protobuf(schema),
+    })
+}

@@ -1,0 +1,108 @@
+//! The books of a comparison of two schemas, which may both refer to themselves.
+
+use std::collections::HashSet;
+use std::fmt;
+use std::hash::Hash;
+
+/// Pairs of types that one comparison may look at.
+const MAX_STEPS: usize = 500_000;
+/// Pairs of types inside each other, through names and references too.
+const MAX_DEPTH: usize = 200;
+/// Findings that are told of one comparison.
+const MAX_FINDINGS: usize = 50;
+
+/// One reason for which a reader cannot read a writer's data.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Incompatibility {
+    pub(super) kind: &'static str,
+    pub(super) path: String,
+    what: String,
+}
+
+impl Incompatibility {
+    pub(super) fn new(kind: &'static str, path: &str, what: impl Into<String>) -> Self {
+        Self { kind, path: path.to_owned(), what: what.into() }
+    }
+}
+
+impl fmt::Display for Incompatibility {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} at {}: {}", self.kind, shown(&self.path), self.what)
+    }
+}
+
+/// A path for people: that of the whole schema is empty otherwise.
+pub(super) fn shown(path: &str) -> &str {
+    if path.is_empty() { "/" } else { path }
+}
+
+/// What was compared and found so far. `K` names a pair of types.
+#[derive(Debug)]
+pub(super) struct Walk<K> {
+    seen: HashSet<K>,
+    /// The keys of `seen`, oldest first.
+    order: Vec<K>,
+    found: Vec<Incompatibility>,
+    /// As the length of `found`, without its limit.
+    failures: usize,
+    steps: usize,
+    depth: usize,
+    gave_up: bool,
+}
+
+impl<K: Clone + Eq + Hash> Walk<K> {
+    pub(super) fn new() -> Self {
+        let (seen, order, found) = Default::default();
+        Walk { seen, order, found, failures: 0, steps: 0, depth: 0, gave_up: false }
+    }
+
+    pub(super) fn report(&mut self, kind: &'static str, path: &str, what: impl Into<String>) {
+        self.failures += 1;
+        if self.found.len() < MAX_FINDINGS {
+            self.found.push(Incompatibility::new(kind, path, what));
+        }
+    }
+
+    /// Counts work; false when there has been too much.
+    pub(super) fn step(&mut self) -> bool {
+        self.steps += 1;
+        self.gave_up |= self.steps > MAX_STEPS || self.depth >= MAX_DEPTH;
+        !self.gave_up
+    }
+
+    /// Compares a pair, unless that was done or is being done: whatever is wrong with it is found there.
+    pub(super) fn once(&mut self, pair: K, compare: impl FnOnce(&mut Self)) {
+        if self.step() && self.seen.insert(pair.clone()) {
+            self.order.push(pair);
+            self.depth += 1;
+            compare(self);
+            self.depth -= 1;
+        }
+    }
+
+    /// Whether one of several alternatives fits. One that does not leaves no trace, since what was taken for granted inside it
+    /// does not hold.
+    pub(super) fn fits(&mut self, compare: impl FnOnce(&mut Self)) -> bool {
+        let (seen, found, failures) = (self.order.len(), self.found.len(), self.failures);
+        compare(self);
+        if self.failures == failures {
+            return true;
+        }
+        for pair in self.order.drain(seen..) {
+            self.seen.remove(&pair);
+        }
+        self.found.truncate(found);
+        self.failures = failures;
+        false
+    }
+
+    pub(super) fn finish(mut self) -> Vec<Incompatibility> {
+        if self.gave_up {
+            let what = format!(
+                "the comparison takes more than {MAX_STEPS} steps or {MAX_DEPTH} levels; simplify the schema, or use the level NONE"
+            );
+            self.found.push(Incompatibility::new("TOO_COMPLEX", "", what));
+        }
+        self.found
+    }
+}

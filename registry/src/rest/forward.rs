@@ -1,0 +1,110 @@
+//! Brings a change to the instance that leads: this one, or another.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::header;
+use serde_json::Value;
+use tokio::time::{Instant, sleep};
+
+use super::input::Input;
+use super::{Answer, App, MEDIA_TYPE, ok, respond};
+use crate::error::Refusal;
+use crate::state::{Decision, State};
+use crate::store::Leader;
+
+/// Marks a request that another instance has forwarded. It is not forwarded again, so that it cannot go round.
+pub(super) const FORWARDED: &str = "x-registry-forwarded";
+/// How long a change waits for a leader: longer than it takes to replace one that was killed.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(25);
+/// Pause before the leader is looked for again.
+const PAUSE: Duration = Duration::from_millis(50);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// A client that talks to the URL that it is given, and to nobody else.
+pub(crate) fn forwarder() -> reqwest::Result<reqwest::Client> {
+    reqwest::Client::builder()
+        .no_proxy()
+        .redirect(reqwest::redirect::Policy::none())
+        // A kept connection may be closed as a request is sent, and then nobody knows whether it was carried out.
+        .pool_max_idle_per_host(0)
+        .connect_timeout(CONNECT_TIMEOUT)
+        .timeout(ANSWER_TIMEOUT)
+        .build()
+}
+
+impl App {
+    /// Answers a request that changes something. It is tried again only while it is certain that nothing was written.
+    pub(super) async fn change(
+        &self,
+        input: &Input,
+        decide: impl Fn(&State) -> Result<Decision<Value>, Refusal> + Send + Sync + 'static,
+    ) -> Answer {
+        let decide = Arc::new(decide);
+        let deadline = Instant::now() + LEADER_TIMEOUT;
+        loop {
+            let answer = match self.store.election.leader() {
+                Leader::This => {
+                    let decide = Arc::clone(&decide);
+                    self.store.change(move |state| decide(state)).await.map(ok)
+                }
+                Leader::Other(_) if input.is_forwarded => {
+                    Err(Refusal::NoLeader("the instances disagree on it".to_owned()))
+                }
+                Leader::Other(Some(url)) => self.forward(input, &url).await,
+                Leader::Other(None) => Err(Refusal::Forward(
+                    "it listens on all addresses; give every instance an advertised URL".to_owned(),
+                )),
+                Leader::Unknown(reason) => Err(Refusal::NoLeader(reason)),
+            };
+            match answer {
+                Err(Refusal::NoLeader(_)) if !input.is_forwarded && Instant::now() < deadline => {
+                    sleep(PAUSE).await;
+                }
+                answer => return answer,
+            }
+        }
+    }
+
+    async fn forward(&self, input: &Input, url: &str) -> Answer {
+        let path = input.uri.path_and_query().map_or("/", |path| path.as_str());
+        let request = self
+            .forwarder
+            .request(input.method.clone(), format!("{url}{path}"))
+            .header(FORWARDED, "true")
+            .header(header::CONTENT_TYPE, MEDIA_TYPE)
+            .body(input.body.clone());
+        let exchange = async {
+            let response = request.send().await?;
+            Ok::<_, reqwest::Error>((response.status(), response.bytes().await?))
+        };
+        let unknown =
+            |why| Refusal::Forward(format!("{url} may or may not have made the change: {why}"));
+        let leader = Leader::Other(Some(url.to_owned()));
+        let exchanged = tokio::select! {
+            biased;
+            exchanged = exchange => exchanged,
+            // One that is paused would keep the client waiting for nothing.
+            () = self.store.election.replaced(&leader) => return Err(unknown("it was replaced".to_owned())),
+        };
+        let (status, body) = exchanged.map_err(|error| match error.is_connect() {
+            true => Refusal::NoLeader(format!("{url} cannot be reached")),
+            false => unknown(error.to_string()),
+        })?;
+        let no_leader = Refusal::NoLeader(format!("{url} does not lead any more"));
+        let refused = status.is_server_error().then(|| serde_json::from_slice::<Value>(&body).ok());
+        match refused.flatten() {
+            Some(refused) if refused["error_code"] == no_leader.code() => Err(no_leader),
+            _ => Ok(respond(status, body)),
+        }
+    }
+
+    /// Answers a request that changes nothing.
+    pub(super) async fn read(
+        &self,
+        question: impl FnOnce(&State) -> Result<Value, Refusal> + Send + 'static,
+    ) -> Answer {
+        self.store.log.read(question).await.map(ok)
+    }
+}

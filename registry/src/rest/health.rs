@@ -1,0 +1,47 @@
+//! `/livez`, `/readyz`, `/metrics` and the version.
+
+use axum::extract;
+use axum::http::{StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use prometheus_client::metrics::gauge::ConstGauge;
+use prometheus_client::registry::Registry;
+use serde_json::json;
+
+use super::{Answer, App, ok};
+use crate::error::Refusal;
+use crate::state::Shown;
+use crate::store::Leader;
+
+/// Fails only when a restart would help. An instance serves when it has read the topic, and it stays ready without brokers or a
+/// leader, since it can still tell the schemas that it knows.
+pub(super) async fn probe(app: extract::State<App>) -> Response {
+    match app.store.log.check() {
+        Ok(()) => "ok\n".into_response(),
+        Err(why) => (StatusCode::SERVICE_UNAVAILABLE, format!("{why}\n")).into_response(),
+    }
+}
+
+pub(super) async fn version() -> Response {
+    ok(json!({ "version": env!("CARGO_PKG_VERSION") }))
+}
+
+pub(super) async fn metrics(app: extract::State<App>) -> Answer {
+    let log = &app.store.log;
+    let (subjects, schemas) =
+        log.peek(|state| (state.subjects("", Shown::Live).count(), state.count_ids())).await;
+    let leader = app.store.election.leader();
+    let mut registry = Registry::with_prefix("schema_registry");
+    for (name, help, value) in [
+        ("subjects", "Subjects that are not deleted", subjects),
+        ("schemas", "Ids that can be read", schemas),
+        ("leader", "Whether this instance writes", (leader == Leader::This).into()),
+        ("has_leader", "Whether it knows who does", (!matches!(leader, Leader::Unknown(_))).into()),
+    ] {
+        registry.register(name, help, ConstGauge::new(value as i64));
+    }
+    let mut text = String::new();
+    prometheus_client::encoding::text::encode(&mut text, &registry)
+        .map_err(|error| Refusal::Http(500, error.to_string()))?;
+    let media_type = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+    Ok(([(header::CONTENT_TYPE, media_type)], text).into_response())
+}

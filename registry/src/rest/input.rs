@@ -1,0 +1,168 @@
+//! What a request says, in its path, its query and its body.
+
+use std::collections::HashMap;
+
+use axum::extract::{FromRequest, FromRequestParts, Path, Query, Request};
+use axum::http::{Method, Uri};
+use bytes::Bytes;
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value};
+
+use super::forward::FORWARDED;
+use crate::error::Refusal;
+use crate::state::{CONTEXT_PREFIX, Candidate, Definition, Selector, Shown};
+
+const MAX_SUBJECT_BYTES: usize = 1_024;
+/// How clients name the only context that there is, and all contexts.
+const DEFAULT_CONTEXT: [&str; 2] = [":.:", ":*:"];
+
+/// A whole request. It is kept as it came, so that it can be forwarded.
+#[derive(Clone, Debug)]
+pub(super) struct Input {
+    pub(super) method: Method,
+    pub(super) uri: Uri,
+    pub(super) body: Bytes,
+    pub(super) is_forwarded: bool,
+    path: HashMap<String, String>,
+    query: HashMap<String, String>,
+}
+
+impl<S: Send + Sync> FromRequest<S> for Input {
+    type Rejection = Refusal;
+
+    async fn from_request(request: Request, state: &S) -> Result<Input, Refusal> {
+        let (mut parts, body) = request.into_parts();
+        let Path(path) = Path::from_request_parts(&mut parts, state).await.map_err(bad_request)?;
+        let Query(query) = Query::try_from_uri(&parts.uri).map_err(bad_request)?;
+        let (method, uri) = (parts.method.clone(), parts.uri.clone());
+        let is_forwarded = parts.headers.contains_key(FORWARDED);
+        let body = Bytes::from_request(Request::from_parts(parts, body), state).await;
+        let body =
+            body.map_err(|error| Refusal::Http(error.status().as_u16(), error.body_text()))?;
+        Ok(Input { method, uri, body, is_forwarded, path, query })
+    }
+}
+
+pub(super) fn bad_request(why: impl ToString) -> Refusal {
+    Refusal::Http(400, why.to_string())
+}
+
+/// A level or a mode, however its letters are typed.
+pub(crate) fn keyword<T: DeserializeOwned>(text: &str) -> Option<T> {
+    serde_json::from_value(text.trim().to_ascii_uppercase().into()).ok()
+}
+
+fn without_context(name: &str) -> &str {
+    DEFAULT_CONTEXT.iter().find_map(|prefix| name.strip_prefix(prefix)).unwrap_or(name)
+}
+
+impl Input {
+    /// The subject of a config or a mode; `None` for the whole registry.
+    pub(super) fn scope(&self) -> Result<Option<String>, Refusal> {
+        let name = self.path.get("subject").map_or("", |name| without_context(name));
+        if name.starts_with(CONTEXT_PREFIX) {
+            return Err(Refusal::Unsupported("A subject in a context".to_owned()));
+        }
+        if name.len() > MAX_SUBJECT_BYTES || name.contains(char::is_control) {
+            let why = format!("it has a control character, or more than {MAX_SUBJECT_BYTES} bytes");
+            return Err(Refusal::InvalidSubject(why));
+        }
+        Ok((!name.is_empty()).then(|| name.to_owned()))
+    }
+
+    pub(super) fn subject(&self) -> Result<String, Refusal> {
+        self.scope()?.ok_or_else(|| Refusal::InvalidSubject("it is empty".to_owned()))
+    }
+
+    pub(super) fn version(&self) -> Result<Option<Selector>, Refusal> {
+        self.path.get("version").map(|text| text.parse()).transpose()
+    }
+
+    pub(super) fn id(&self) -> Result<i32, Refusal> {
+        // An id means nothing without its context.
+        if without_context(self.text("subject")).starts_with(CONTEXT_PREFIX) {
+            return Err(Refusal::Unsupported("A subject in a context".to_owned()));
+        }
+        let text = self.path.get("id").map_or("", |text| text.trim());
+        text.parse().map_err(|_| Refusal::NoId(text.to_owned()))
+    }
+
+    pub(super) fn text(&self, name: &str) -> &str {
+        self.query.get(name).map_or("", String::as_str)
+    }
+
+    pub(super) fn prefix(&self) -> &str {
+        without_context(self.text("subjectPrefix"))
+    }
+
+    pub(super) fn flag(&self, name: &str) -> Result<bool, Refusal> {
+        match self.text(name).trim().to_ascii_lowercase().as_str() {
+            "true" => Ok(true),
+            "false" | "" => Ok(false),
+            other => Err(bad_request(format!("{name} must be true or false, and is '{other}'"))),
+        }
+    }
+
+    pub(super) fn shown(&self) -> Result<Shown, Refusal> {
+        Ok(match (self.flag("deletedOnly")?, self.flag("deleted")?) {
+            (true, _) => Shown::Deleted,
+            (_, true) => Shown::All,
+            _ => Shown::Live,
+        })
+    }
+
+    /// The part of a list that `offset` and `limit` name. A negative limit is none.
+    pub(super) fn page<T>(&self, all: impl IntoIterator<Item = T>) -> Result<Vec<T>, Refusal> {
+        let number = |name| match self.text(name).trim() {
+            "" => Ok(None),
+            text => match text.parse::<i64>() {
+                Ok(number) => Ok(usize::try_from(number).ok()),
+                Err(_) => Err(bad_request(format!("{name} must be a number, and is '{text}'"))),
+            },
+        };
+        let (offset, limit) = (number("offset")?, number("limit")?);
+        Ok(all.into_iter().skip(offset.unwrap_or(0)).take(limit.unwrap_or(usize::MAX)).collect())
+    }
+
+    /// The members of the body, without those that are null.
+    pub(super) fn object(&self) -> Result<Map<String, Value>, Refusal> {
+        let body = self.body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&self.body);
+        let mut object: Map<String, Value> = serde_json::from_slice(body)
+            .map_err(|error| bad_request(format!("the body must be a JSON object: {error}")))?;
+        object.retain(|_, value| !value.is_null());
+        Ok(object)
+    }
+
+    pub(super) fn candidate(&self) -> Result<Candidate, Refusal> {
+        let mut body = self.object()?;
+        for key in ["metadata", "ruleSet", "schemaTagsToAdd", "schemaTagsToRemove"] {
+            if body.remove(key).is_some_and(|value| !is_empty(&value)) {
+                return Err(Refusal::Unsupported(format!("\"{key}\"")));
+            }
+        }
+        if !body.get("schema").is_some_and(Value::is_string) {
+            let why = "the body needs \"schema\", a string with the schema's text";
+            return Err(Refusal::InvalidSchema(why.to_owned()));
+        }
+        // Clients send 0 or -1 for "any".
+        let number =
+            |key| match body.get(key).map(|value| value.to_string().trim_matches('"').parse()) {
+                Some(Err(_)) => Err(bad_request(format!("\"{key}\" must be a number below 2^31"))),
+                given => Ok(given.and_then(Result::ok).filter(|number: &i32| *number > 0)),
+            };
+        let (id, version) = (number("id")?, number("version")?);
+        let definition: Definition = serde_json::from_value(body.into()).map_err(bad_request)?;
+        let (subject, normalize) = (self.subject()?, self.flag("normalize")?);
+        Ok(Candidate { subject, definition, normalize, id, version })
+    }
+}
+
+/// Whether a value says nothing, as `{"tags": {}}` does.
+fn is_empty(value: &Value) -> bool {
+    match value {
+        Value::Null => true,
+        Value::Array(items) => items.is_empty(),
+        Value::Object(members) => members.values().all(is_empty),
+        _ => false,
+    }
+}

@@ -1,0 +1,112 @@
+//! The REST API.
+
+mod forward;
+mod health;
+mod input;
+mod schemas;
+mod settings;
+mod subjects;
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{DefaultBodyLimit, Request};
+use axum::http::{StatusCode, header};
+use axum::middleware::{Next, from_fn};
+use axum::response::{IntoResponse, Response};
+use axum::routing::{get, post};
+use serde_json::{Value, json};
+
+use crate::error::Refusal;
+use crate::store::Store;
+pub(crate) use forward::forwarder;
+pub(crate) use input::keyword;
+
+const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
+/// Twice the largest schema that can be stored: a request may have it with spaces and comments.
+const MAX_BODY_BYTES: usize = 2 << 20;
+
+/// What handlers work with.
+#[derive(Clone, Debug)]
+struct App {
+    store: Arc<Store>,
+    forwarder: reqwest::Client,
+}
+
+type Answer = Result<Response, Refusal>;
+
+pub(crate) fn router(store: Arc<Store>, forwarder: reqwest::Client) -> Router {
+    let config = get(settings::config).put(settings::set_config).delete(settings::delete_config);
+    let mode = get(settings::mode).put(settings::set_mode).delete(settings::delete_mode);
+    let version = "/subjects/{subject}/versions/{version}";
+    let routes = Router::new()
+        .route("/", get(async || ok(json!({}))))
+        .route("/schemas", get(schemas::list))
+        .route("/schemas/types", get(schemas::types))
+        .route("/schemas/ids/{id}", get(schemas::by_id))
+        .route("/schemas/ids/{id}/schema", get(schemas::text))
+        .route("/schemas/ids/{id}/subjects", get(schemas::subjects))
+        .route("/schemas/ids/{id}/versions", get(schemas::versions))
+        .route("/subjects", get(subjects::list))
+        .route("/subjects/{subject}", post(subjects::lookup).delete(subjects::delete))
+        .route("/subjects/{subject}/versions", get(subjects::versions).post(subjects::register))
+        .route(version, get(subjects::version).delete(subjects::delete_version))
+        .route(&format!("{version}/schema"), get(subjects::text))
+        .route(&format!("{version}/referencedby"), get(subjects::referenced_by))
+        .route("/compatibility/subjects/{subject}/versions", post(subjects::test))
+        .route(&format!("/compatibility{version}"), post(subjects::test))
+        .route("/config", config.clone())
+        .route("/config/{subject}", config)
+        .route("/mode", mode.clone())
+        .route("/mode/{subject}", mode)
+        .route("/contexts", get(async || ok(json!(["."]))))
+        .route("/v1/metadata/version", get(health::version))
+        .route("/livez", get(health::probe))
+        .route("/readyz", get(health::probe))
+        .route("/metrics", get(health::metrics))
+        .fallback(async || Refusal::Http(404, "HTTP 404 Not Found".to_owned()))
+        .method_not_allowed_fallback(async || {
+            Refusal::Http(405, "HTTP 405 Method Not Allowed".to_owned())
+        })
+        .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
+        .with_state(App { store, forwarder });
+    // Around the routes, so that it runs before one is chosen.
+    Router::new().fallback_service(routes).layer(from_fn(admit))
+}
+
+/// Refuses what a web page wants to change, and takes `/subjects/` for `/subjects`.
+async fn admit(mut request: Request, next: Next) -> Answer {
+    // Browsers name the page's origin in every such request, and the registry has no pages of its own.
+    if !request.method().is_safe() && request.headers().contains_key(header::ORIGIN) {
+        return Err(Refusal::Http(
+            403,
+            "web pages may not send changes to the registry".to_owned(),
+        ));
+    }
+    let uri = request.uri();
+    if let Some(path) = uri.path().strip_suffix('/').filter(|path| !path.is_empty())
+        && let Ok(shorter) = format!("{path}?{}", uri.query().unwrap_or_default()).parse()
+    {
+        *request.uri_mut() = shorter;
+    }
+    Ok(next.run(request).await)
+}
+
+fn respond(status: StatusCode, body: impl IntoResponse) -> Response {
+    (status, [(header::CONTENT_TYPE, MEDIA_TYPE)], body).into_response()
+}
+
+fn ok(body: Value) -> Response {
+    respond(StatusCode::OK, body.to_string())
+}
+
+impl IntoResponse for Refusal {
+    fn into_response(self) -> Response {
+        let status =
+            StatusCode::from_u16(self.status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+        respond(
+            status,
+            json!({ "error_code": self.code(), "message": self.to_string() }).to_string(),
+        )
+    }
+}

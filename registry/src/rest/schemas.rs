@@ -1,0 +1,115 @@
+//! `/schemas`, and how schemas are shown.
+
+use std::collections::BTreeSet;
+
+use axum::extract;
+use axum::http::StatusCode;
+use axum::response::Response;
+use serde_json::{Value, json};
+
+use super::input::Input;
+use super::{Answer, App, ok, respond};
+use crate::error::Refusal;
+use crate::format::{AVRO, JSON, PROTOBUF};
+use crate::state::{Definition, Shown, State, Version};
+
+/// A schema in the `format` that the request asks for.
+pub(super) fn show(
+    state: &State,
+    definition: &Definition,
+    input: &Input,
+) -> Result<Value, Refusal> {
+    let mut shown = json!(definition);
+    match (input.text("format"), definition.schema_type.as_str()) {
+        ("serialized", PROTOBUF) => shown["schema"] = json!(state.parse(definition)?.serialized()),
+        (format @ "resolved", AVRO) | (format @ "ignore_extensions", PROTOBUF) => {
+            return Err(Refusal::Unsupported(format!("format={format}")));
+        }
+        // Clients ask for a format before they know the type, and get the text if the type has no such format.
+        _ => {}
+    }
+    Ok(shown)
+}
+
+pub(super) fn show_version(
+    state: &State,
+    version: &Version,
+    input: &Input,
+) -> Result<Value, Refusal> {
+    let mut shown =
+        json!({ "subject": version.subject, "version": version.version, "id": version.id });
+    if let (Some(shown), Value::Object(schema)) =
+        (shown.as_object_mut(), show(state, &version.definition, input)?)
+    {
+        shown.extend(schema);
+    }
+    Ok(shown)
+}
+
+/// The text alone of what [`show`] gives.
+pub(super) fn bare(shown: Value) -> Response {
+    respond(StatusCode::OK, shown["schema"].as_str().unwrap_or_default().to_owned())
+}
+
+pub(super) async fn types() -> Response {
+    ok(json!([JSON, PROTOBUF, AVRO]))
+}
+
+pub(super) async fn list(app: extract::State<App>, input: Input) -> Answer {
+    let (shown, latest_only) = (input.shown()?, input.flag("latestOnly")?);
+    app.read(move |state| {
+        let versions = state.subjects(input.prefix(), Shown::All).flat_map(|subject| {
+            let count = state.versions(subject, shown).count();
+            state.versions(subject, shown).skip(if latest_only {
+                count.saturating_sub(1)
+            } else {
+                0
+            })
+        });
+        let page = input.page(versions)?;
+        page.into_iter().map(|version| show_version(state, version, &input)).collect()
+    })
+    .await
+}
+
+/// An id never changes its meaning, so one that is known is told without asking the brokers.
+async fn find(app: &App, input: Input) -> Result<Value, Refusal> {
+    let (id, with_max_id) = (input.id()?, input.flag("fetchMaxId")?);
+    let is_known = !with_max_id && app.store.log.peek(|state| state.by_id(id).is_ok()).await;
+    let question = move |state: &State| {
+        let mut shown = show(state, state.by_id(id)?, &input)?;
+        if with_max_id {
+            shown["maxId"] = state.max_id().into();
+        }
+        Ok(shown)
+    };
+    if is_known { app.store.log.ask(question).await } else { app.store.log.read(question).await }
+}
+
+pub(super) async fn by_id(app: extract::State<App>, input: Input) -> Answer {
+    find(&app, input).await.map(ok)
+}
+
+pub(super) async fn text(app: extract::State<App>, input: Input) -> Answer {
+    find(&app, input).await.map(bare)
+}
+
+fn uses<'a>(state: &'a State, input: &Input) -> Result<Vec<&'a Version>, Refusal> {
+    let (id, shown) = (input.id()?, input.shown()?);
+    state.by_id(id)?;
+    Ok(state.uses(id).filter(|version| shown.has(version)).collect())
+}
+
+pub(super) async fn subjects(app: extract::State<App>, input: Input) -> Answer {
+    app.read(move |state| {
+        let subjects: BTreeSet<_> = uses(state, &input)?.iter().map(|v| &v.subject).collect();
+        Ok(json!(input.page(subjects)?))
+    })
+    .await
+}
+
+pub(super) async fn versions(app: extract::State<App>, input: Input) -> Answer {
+    let place = |v: &Version| json!({ "subject": v.subject, "version": v.version });
+    app.read(move |state| Ok(input.page(uses(state, &input)?)?.into_iter().map(place).collect()))
+        .await
+}

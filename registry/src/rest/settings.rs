@@ -1,0 +1,89 @@
+//! `/config` and `/mode`, of the whole registry and of subjects.
+
+use axum::extract;
+use serde_json::{Value, json};
+
+use super::input::{Input, bad_request, keyword};
+use super::{Answer, App};
+use crate::error::Refusal;
+use crate::state::{Config, Mode};
+
+fn text(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
+pub(super) async fn config(app: extract::State<App>, input: Input) -> Answer {
+    let (scope, or_global) = (input.scope()?, input.flag("defaultToGlobal")?);
+    app.read(move |state| match scope.as_deref() {
+        Some(subject) if !or_global => Ok(json!(state.own_config(subject)?)),
+        scope => Ok(json!(state.config(scope))),
+    })
+    .await
+}
+
+pub(super) async fn set_config(app: extract::State<App>, input: Input) -> Answer {
+    let scope = input.scope()?;
+    let (mut change, mut answer) = (Config::default(), json!({}));
+    for (key, value) in input.object()? {
+        let value = text(&value);
+        match key.as_str() {
+            // The second is how a config is shown, and some tools send back what they were shown.
+            "compatibility" | "compatibilityLevel" => {
+                let level = keyword(&value).ok_or(Refusal::InvalidLevel(value))?;
+                change.compatibility_level = Some(level);
+                answer["compatibility"] = json!(level);
+            }
+            "normalize" => {
+                let normalize = value.trim().to_ascii_lowercase().parse();
+                change.normalize =
+                    Some(normalize.map_err(|_| bad_request("normalize must be true or false"))?);
+                answer["normalize"] = json!(change.normalize);
+            }
+            _ => return Err(Refusal::Unsupported(format!("The config \"{key}\""))),
+        }
+    }
+    if change == Config::default() {
+        return Err(Refusal::InvalidLevel(String::new()));
+    }
+    app.change(&input, move |state| {
+        Ok(state.set_config(scope.as_deref(), change.clone())?.map(|()| answer.clone()))
+    })
+    .await
+}
+
+pub(super) async fn delete_config(app: extract::State<App>, input: Input) -> Answer {
+    let scope = input.scope()?;
+    app.change(&input, move |state| {
+        Ok(state.delete_config(scope.as_deref())?.map(|old| json!(old)))
+    })
+    .await
+}
+
+fn show(mode: Mode) -> Value {
+    json!({ "mode": mode })
+}
+
+pub(super) async fn mode(app: extract::State<App>, input: Input) -> Answer {
+    let (scope, or_global) = (input.scope()?, input.flag("defaultToGlobal")?);
+    app.read(move |state| match scope.as_deref() {
+        Some(subject) if !or_global => state.own_mode(subject).map(show),
+        scope => Ok(show(state.mode(scope))),
+    })
+    .await
+}
+
+pub(super) async fn set_mode(app: extract::State<App>, input: Input) -> Answer {
+    let (scope, force) = (input.scope()?, input.flag("force")?);
+    let name = input.object()?.get("mode").map(text).unwrap_or_default();
+    let mode =
+        keyword(&name).filter(|mode| *mode != Mode::Forward).ok_or(Refusal::InvalidMode(name))?;
+    app.change(&input, move |state| {
+        Ok(state.set_mode(scope.as_deref(), mode, force)?.map(|()| show(mode)))
+    })
+    .await
+}
+
+pub(super) async fn delete_mode(app: extract::State<App>, input: Input) -> Answer {
+    let scope = input.scope()?;
+    app.change(&input, move |state| Ok(state.delete_mode(scope.as_deref())?.map(show))).await
+}

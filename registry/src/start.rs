@@ -1,0 +1,128 @@
+//! Puts an instance together, in the order in which things can fail.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::{Client, ClientConfig, ClientError};
+use http_server::Limits;
+use tokio::net::TcpListener;
+use tokio::task::JoinHandle;
+use tokio_util::sync::{CancellationToken, DropGuard};
+
+use crate::RegistryConfig;
+use crate::error::Refusal;
+use crate::rest;
+use crate::state::State;
+use crate::store::Store;
+
+/// Every serializer keeps a connection for a while; the port closes idle ones to make room.
+const LIMITS: Limits = Limits { connections: 1_024, request_timeout: Duration::from_secs(30) };
+
+/// Why an instance does not start.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum StartError {
+    /// A setting cannot work.
+    #[error("{0}")]
+    Config(String),
+    /// The port cannot be opened.
+    #[error("failed to listen on {address}")]
+    Listen {
+        /// What was asked for.
+        address: SocketAddr,
+        /// Why.
+        source: std::io::Error,
+    },
+    /// The brokers cannot be asked, or refuse.
+    #[error("failed to make or describe the topic {topic}")]
+    Client {
+        /// The registry's topic.
+        topic: String,
+        /// Why.
+        source: ClientError,
+    },
+    /// The topic exists, and schemas would not be safe in it, or it cannot be read.
+    #[error("the topic {topic} cannot keep schemas: {reason}")]
+    Topic {
+        /// The registry's topic.
+        topic: String,
+        /// What is wrong, and what to do.
+        reason: String,
+    },
+}
+
+/// Starts instances.
+#[derive(Debug)]
+pub struct Registry;
+
+impl Registry {
+    /// Makes the topic if it is missing, reads it to its end, and serves.
+    ///
+    /// # Errors
+    /// When a setting is wrong, the port is taken, no broker answers, or the topic is not one compacted partition.
+    pub async fn start(config: RegistryConfig) -> Result<RegistryHandle, StartError> {
+        let level = rest::keyword(&config.compatibility).ok_or_else(|| {
+            StartError::Config(Refusal::InvalidLevel(config.compatibility.clone()).to_string())
+        })?;
+        let client_config = ClientConfig::new(&config.bootstrap).with_client_id("schema-registry");
+        client_config.validate().map_err(|error| StartError::Config(error.to_string()))?;
+        let forwarder = rest::forwarder().map_err(|error| {
+            StartError::Config(format!("failed to make an HTTP client: {error}"))
+        })?;
+        let failed = |source| StartError::Listen { address: config.listen, source };
+        let listener = TcpListener::bind(config.listen).await.map_err(failed)?;
+        let addr = listener.local_addr().map_err(failed)?;
+        let url = advertised_url(config.advertised_url.as_deref(), addr)?;
+
+        let stop = CancellationToken::new();
+        let running = stop.clone().drop_guard();
+        let store =
+            Store::open(Client::new(client_config), &config, url, State::new(level)).await?;
+        let router = rest::router(Arc::clone(&store), forwarder);
+        let served = tokio::spawn(async move {
+            // Requests that are being handled still need the store.
+            let serve = http_server::serve(listener, router, LIMITS, stop);
+            tokio::select! { () = serve => {}, () = store.lead() => {} }
+            store.close().await;
+        });
+        Ok(RegistryHandle { addr, running, served })
+    }
+}
+
+/// A running instance. It stops when this is dropped.
+#[derive(Debug)]
+pub struct RegistryHandle {
+    addr: SocketAddr,
+    running: DropGuard,
+    served: JoinHandle<()>,
+}
+
+impl RegistryHandle {
+    /// Where the REST API listens.
+    pub fn addr(&self) -> SocketAddr {
+        self.addr
+    }
+
+    /// Answers the requests that have arrived, and leaves the group, so that another instance leads at once.
+    pub async fn shutdown(self) {
+        drop(self.running);
+        if let Err(error) = self.served.await {
+            tracing::error!(%error, "the schema registry did not stop in order");
+        }
+    }
+}
+
+/// `None` when no address is known at which others could reach the instance.
+fn advertised_url(given: Option<&str>, addr: SocketAddr) -> Result<Option<String>, StartError> {
+    let Some(given) = given else {
+        return Ok((!addr.ip().is_unspecified()).then(|| format!("http://{addr}")));
+    };
+    let url = reqwest::Url::parse(given.trim()).ok().filter(|url| url.scheme() == "http");
+    let origin = url.as_ref().map(|url| url.origin().ascii_serialization());
+    match origin.zip(url) {
+        Some((origin, url)) if url.as_str() == format!("{origin}/") => Ok(Some(origin)),
+        // It is not repeated, since it may hold a password.
+        _ => Err(StartError::Config("the advertised URL must be http://HOST:PORT".to_owned())),
+    }
+}

@@ -1,0 +1,135 @@
+//! How a record changes the state. The result is the same whether or not compaction has removed earlier records of its key.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::hash::Hash;
+use std::sync::{Arc, OnceLock};
+
+use serde::de::DeserializeOwned;
+
+use super::record::{DeleteSubjectValue, ModeValue, RetiredIdValue, SchemaValue};
+use super::{CONTEXT_PREFIX, Config, Entry, Key, Record, Retired, State, Version};
+
+/// Why a record changes nothing, though somebody may expect it to.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum PassedOver {
+    #[error("it cannot be read: {0}")]
+    Unreadable(#[from] serde_json::Error),
+    #[error("the subject '{0}' is in a context, and this registry has none")]
+    Context(String),
+}
+
+impl State {
+    pub(crate) fn apply(&mut self, record: &Record) -> Result<(), PassedOver> {
+        let key: Key = serde_json::from_slice(&record.key)?;
+        if key != Key::Unknown && key.encode() != record.key {
+            // A copy, since the record's key holds on to all that was fetched with it.
+            self.spellings.entry(key.clone()).or_default().insert(record.key.to_vec().into());
+        }
+        match key {
+            Key::Schema { subject, .. } if subject.starts_with(CONTEXT_PREFIX) => {
+                return Err(PassedOver::Context(subject));
+            }
+            Key::Schema { subject, version } => {
+                let value = value(record)?;
+                self.remove(&subject, version);
+                if let Some(value) = value {
+                    self.insert(subject, version, value);
+                }
+            }
+            Key::Config { subject } => {
+                set(&mut self.configs, subject, value(record)?.map(Config::without_subject));
+            }
+            Key::Mode { subject } => {
+                set(&mut self.modes, subject, value(record)?.map(|value: ModeValue| value.mode));
+            }
+            Key::DeleteSubject { subject } => {
+                if let Some(DeleteSubjectValue { version }) = value(record)?
+                    && let Some(versions) = self.subjects.get_mut(&subject)
+                {
+                    versions.range_mut(..=version).for_each(|(_, e)| e.version.deleted = true);
+                }
+            }
+            Key::ClearSubject { subject } if record.value.is_some() => {
+                self.clear(subject.as_deref())
+            }
+            Key::RetiredId { id } => {
+                if let Some(RetiredIdValue { fingerprint }) = value(record)? {
+                    self.max_id = self.max_id.max(id);
+                    self.retired.insert(id, Retired { fingerprint, is_recorded: true });
+                }
+            }
+            Key::ClearSubject { .. } | Key::Unknown => {}
+        }
+        Ok(())
+    }
+
+    fn insert(&mut self, subject: String, version: i32, value: SchemaValue) {
+        let SchemaValue { id, deleted, definition, mut others } = value;
+        others.retain(|key, _| key != "subject" && key != "version");
+        let definition = match self.ids.get_key_value(&definition) {
+            Some((shared, _)) => Arc::clone(shared),
+            None => Arc::new(definition),
+        };
+        let place = (subject.clone(), version);
+        for reference in &definition.references {
+            let target = (reference.subject.clone(), reference.version);
+            self.referrers.entry(target).or_default().insert(place.clone());
+        }
+        self.max_id = self.max_id.max(id);
+        if self.retired.get(&id).is_some_and(|retired| !retired.is_recorded) {
+            self.retired.remove(&id);
+        }
+        self.uses.entry(id).or_default().insert(place);
+        self.ids.entry(Arc::clone(&definition)).or_default().insert(id);
+        let stored = Version { subject: subject.clone(), version, id, definition, deleted, others };
+        let entry = Entry { version: stored, normalized: OnceLock::new() };
+        self.subjects.entry(subject).or_default().insert(version, entry);
+    }
+
+    fn remove(&mut self, subject: &str, version: i32) {
+        let Some(versions) = self.subjects.get_mut(subject) else { return };
+        let Some(entry) = versions.remove(&version) else { return };
+        if versions.is_empty() {
+            self.subjects.remove(subject);
+        }
+        let Version { id, definition, subject, .. } = entry.version;
+        let place = (subject, version);
+        for reference in &definition.references {
+            forget(&mut self.referrers, &(reference.subject.clone(), reference.version), &place);
+        }
+        let uses = self.uses.entry(id).or_default();
+        uses.remove(&place);
+        if uses.is_empty() {
+            self.uses.remove(&id);
+            forget(&mut self.ids, &definition, &id);
+            let retired = Retired { fingerprint: definition.fingerprint(), is_recorded: false };
+            self.retired.entry(id).or_insert(retired);
+        }
+    }
+
+    /// Another registry forgets soft deleted versions so, before an import.
+    fn clear(&mut self, subject: Option<&str>) {
+        let deleted = self.within(subject).filter(|version| version.deleted);
+        let places: Vec<_> = deleted.map(|v| (v.subject.clone(), v.version)).collect();
+        for (subject, version) in places {
+            self.remove(&subject, version);
+        }
+    }
+}
+
+fn value<T: DeserializeOwned>(record: &Record) -> serde_json::Result<Option<T>> {
+    record.value.as_deref().map(serde_json::from_slice).transpose()
+}
+
+fn set<K: Ord, V>(map: &mut BTreeMap<K, V>, key: K, value: Option<V>) {
+    match value {
+        Some(value) => map.insert(key, value),
+        None => map.remove(&key),
+    };
+}
+
+fn forget<K: Eq + Hash, V: Ord>(sets: &mut HashMap<K, BTreeSet<V>>, key: &K, member: &V) {
+    if sets.get_mut(key).is_some_and(|set| set.remove(member) && set.is_empty()) {
+        sets.remove(key);
+    }
+}

@@ -1,0 +1,125 @@
+//! A schema as it is stored, and the way from there to a parsed one.
+
+use std::collections::HashSet;
+
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::{Value, json};
+use xxhash_rust::xxh3::xxh3_128;
+
+use super::State;
+use crate::error::Refusal;
+use crate::format::{AVRO, Import, Parsed};
+
+/// Schemas that one schema refers to, directly or not.
+const MAX_REFERENCES: usize = 1_000;
+/// The length of a chain of references.
+const MAX_REFERENCE_DEPTH: usize = 50;
+
+/// All that an id stands for.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Definition {
+    #[serde(default = "avro", deserialize_with = "schema_type", skip_serializing_if = "is_avro")]
+    pub(crate) schema_type: String,
+    #[serde(default, deserialize_with = "list", skip_serializing_if = "Vec::is_empty")]
+    pub(crate) references: Vec<Reference>,
+    /// Only in records of another registry; handed on to clients.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) metadata: Option<Value>,
+    /// As `metadata`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) rule_set: Option<Value>,
+    #[serde(default)]
+    pub(crate) schema: String,
+}
+
+/// Where the schema is that another one knows by `name`.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Reference {
+    pub(crate) name: String,
+    pub(crate) subject: String,
+    pub(crate) version: i32,
+}
+
+fn avro() -> String {
+    AVRO.to_owned()
+}
+
+fn is_avro(schema_type: &str) -> bool {
+    schema_type == AVRO
+}
+
+fn schema_type<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
+    let given = Option::<String>::deserialize(from)?.map(|text| text.trim().to_ascii_uppercase());
+    Ok(given.filter(|text| !text.is_empty()).unwrap_or_else(avro))
+}
+
+fn list<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Reference>, D::Error> {
+    Ok(Option::deserialize(from)?.unwrap_or_default())
+}
+
+impl Definition {
+    /// What is remembered of a schema that is deleted permanently.
+    pub(super) fn fingerprint(&self) -> String {
+        format!("{:032x}", xxh3_128(json!(self).to_string().as_bytes()))
+    }
+
+    /// The same in canonical or normalized form; `parsed` is what its text says.
+    pub(super) fn in_form(&self, parsed: &Parsed, normalize: bool) -> Definition {
+        let mut formed = Definition { schema: parsed.form(normalize).to_owned(), ..self.clone() };
+        if normalize {
+            formed.references.sort();
+            formed.references.dedup();
+        }
+        formed
+    }
+}
+
+/// The schemas that one needs, each behind those that it needs itself.
+#[derive(Default)]
+struct Imports<'a> {
+    list: Vec<Import<'a>>,
+    seen: HashSet<(&'a str, i32)>,
+}
+
+impl State {
+    pub(crate) fn parse(&self, definition: &Definition) -> Result<Parsed, Refusal> {
+        let mut imports = Imports::default();
+        self.gather(definition, 0, &mut imports).map_err(Refusal::InvalidSchema)?;
+        Parsed::new(&definition.schema_type, &definition.schema, &imports.list)
+            .map_err(|error| Refusal::InvalidSchema(error.to_string()))
+    }
+
+    fn gather<'a>(
+        &'a self,
+        definition: &'a Definition,
+        depth: usize,
+        imports: &mut Imports<'a>,
+    ) -> Result<(), String> {
+        for Reference { name, subject, version } in &definition.references {
+            let target = self.entry(subject, *version).ok_or_else(|| {
+                format!("the reference '{name}' names version {version} of '{subject}', which does not exist")
+            })?;
+            let (id, target) = (target.id, &target.definition);
+            if target.schema_type != definition.schema_type {
+                return Err(format!(
+                    "the reference '{name}' is of the type {}",
+                    target.schema_type
+                ));
+            }
+            // Avro finds types by their own names, and must not see a definition twice.
+            let known_as = if is_avro(&target.schema_type) { "" } else { name.as_str() };
+            if !imports.seen.insert((known_as, id)) {
+                continue;
+            }
+            if imports.seen.len() > MAX_REFERENCES || depth >= MAX_REFERENCE_DEPTH {
+                return Err(format!(
+                    "it has more than {MAX_REFERENCES} references, or a chain of more than {MAX_REFERENCE_DEPTH}"
+                ));
+            }
+            self.gather(target, depth + 1, imports)?;
+            imports.list.push(Import { name, text: &target.schema });
+        }
+        Ok(())
+    }
+}

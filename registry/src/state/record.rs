@@ -1,0 +1,146 @@
+//! The records of `_schemas`.
+//!
+//! Compaction compares keys byte by byte, so they are written exactly as Confluent's registry writes them.
+
+use std::fmt::Write;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+
+use super::{Config, Definition, Mode};
+
+/// What a record is about. A subject that is `None` stands for the whole registry.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(tag = "keytype", rename_all = "SCREAMING_SNAKE_CASE")]
+pub(crate) enum Key {
+    Schema {
+        subject: String,
+        version: i32,
+    },
+    Config {
+        subject: Option<String>,
+    },
+    Mode {
+        subject: Option<String>,
+    },
+    DeleteSubject {
+        subject: String,
+    },
+    ClearSubject {
+        subject: Option<String>,
+    },
+    /// Ours alone: it keeps an id taken when compaction has removed the last record of its schema.
+    RetiredId {
+        id: i32,
+    },
+    #[serde(other)]
+    Unknown,
+}
+
+impl Key {
+    pub(super) fn encode(&self) -> Bytes {
+        let mut key = json!(self);
+        key["magic"] = json!(u8::from(matches!(self, Key::Schema { .. })));
+        let mut text = String::new();
+        for character in key.to_string().chars() {
+            match character.encode_utf16(&mut [0; 2]) {
+                // Java's JSON library escapes what does not fit into one of its characters.
+                [high, low] => _ = write!(text, "\\u{high:04X}\\u{low:04X}"),
+                _ => text.push(character),
+            }
+        }
+        text.into()
+    }
+}
+
+/// One version of a subject.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub(crate) struct Version {
+    pub(crate) subject: String,
+    pub(crate) version: i32,
+    pub(crate) id: i32,
+    #[serde(flatten, serialize_with = "shared")]
+    pub(crate) definition: Arc<Definition>,
+    pub(crate) deleted: bool,
+    /// What another registry has written beyond that; it is written again with a soft delete.
+    #[serde(flatten)]
+    pub(super) others: Map<String, Value>,
+}
+
+fn shared<S: serde::Serializer>(definition: &Arc<Definition>, to: S) -> Result<S::Ok, S::Error> {
+    Definition::serialize(definition, to)
+}
+
+#[derive(Deserialize)]
+pub(super) struct SchemaValue {
+    pub(super) id: i32,
+    #[serde(default)]
+    pub(super) deleted: bool,
+    #[serde(flatten)]
+    pub(super) definition: Definition,
+    #[serde(flatten)]
+    pub(super) others: Map<String, Value>,
+}
+
+#[derive(Deserialize)]
+pub(super) struct ModeValue {
+    pub(super) mode: Mode,
+}
+
+#[derive(Deserialize)]
+pub(super) struct DeleteSubjectValue {
+    /// This version and those before it are soft deleted.
+    pub(super) version: i32,
+}
+
+#[derive(Deserialize)]
+pub(super) struct RetiredIdValue {
+    pub(super) fingerprint: String,
+}
+
+/// A record as it is in the topic.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Record {
+    pub(crate) key: Bytes,
+    /// `None` removes the key.
+    pub(crate) value: Option<Bytes>,
+}
+
+impl Record {
+    fn new(key: Key, value: Value) -> Record {
+        Record { key: key.encode(), value: Some(value.to_string().into()) }
+    }
+
+    pub(super) fn schema(version: &Version) -> Record {
+        let key = Key::Schema { subject: version.subject.clone(), version: version.version };
+        Record::new(key, json!(version))
+    }
+
+    pub(super) fn config(subject: Option<&str>, config: &Config) -> Record {
+        let value = with_subject(subject, json!(config));
+        Record::new(Key::Config { subject: subject.map(str::to_owned) }, value)
+    }
+
+    pub(super) fn mode(subject: Option<&str>, mode: Mode) -> Record {
+        let value = with_subject(subject, json!({ "mode": mode }));
+        Record::new(Key::Mode { subject: subject.map(str::to_owned) }, value)
+    }
+
+    pub(super) fn delete_subject(subject: &str, version: i32) -> Record {
+        let value = json!({ "subject": subject, "version": version });
+        Record::new(Key::DeleteSubject { subject: subject.to_owned() }, value)
+    }
+
+    pub(super) fn retired_id(id: i32, fingerprint: &str) -> Record {
+        Record::new(Key::RetiredId { id }, json!({ "fingerprint": fingerprint }))
+    }
+}
+
+fn with_subject(subject: Option<&str>, mut value: Value) -> Value {
+    if let (Some(subject), Some(object)) = (subject, value.as_object_mut()) {
+        object.shift_insert(0, "subject".to_owned(), subject.into());
+    }
+    value
+}

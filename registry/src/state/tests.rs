@@ -1,0 +1,254 @@
+use std::collections::HashMap;
+
+use serde_json::{Value, json};
+
+use super::*;
+use crate::error::Refusal;
+
+/// A state and the topic that it was made of.
+#[derive(Default)]
+struct Topic {
+    state: State,
+    records: Vec<Record>,
+}
+
+fn candidate(subject: &str, body: Value) -> Candidate {
+    let definition = serde_json::from_value(body).unwrap();
+    Candidate { subject: subject.to_owned(), definition, normalize: false, id: None, version: None }
+}
+
+fn avro(subject: &str, schema: Value) -> Candidate {
+    candidate(subject, json!({ "schema": schema.to_string() }))
+}
+
+impl Topic {
+    fn append(&mut self, records: Vec<Record>) {
+        records.iter().for_each(|record| self.state.apply(record).unwrap());
+        self.records.extend(records);
+    }
+
+    fn raw(&mut self, key: &'static str, value: Option<&'static str>) {
+        self.append(vec![Record { key: key.into(), value: value.map(Into::into) }]);
+    }
+
+    /// Carries a decision out; an error is its code.
+    fn run<T>(
+        &mut self,
+        decide: impl FnOnce(&State) -> Result<Decision<T>, Refusal>,
+    ) -> Result<T, u16> {
+        let decision = decide(&self.state).map_err(|refusal| refusal.code())?;
+        self.append(decision.records);
+        Ok(decision.answer)
+    }
+
+    /// The id and the version.
+    fn register(&mut self, candidate: Candidate) -> Result<(i32, i32), u16> {
+        self.run(|state| state.register(&candidate)).map(|new| (new.id, new.version))
+    }
+
+    fn delete(&mut self, subject: &str, version: i32, permanent: bool) -> Result<i32, u16> {
+        self.run(|state| state.delete_version(subject, Selector::Number(version), permanent))
+    }
+
+    fn set_level(&mut self, subject: Option<&str>, level: Level) -> Result<(), u16> {
+        let config = Config { compatibility_level: Some(level), ..Config::default() };
+        self.run(|state| state.set_config(subject, config))
+    }
+
+    /// What an instance has that starts when compaction has removed all that it may.
+    fn compacted(&self) -> Topic {
+        let last: HashMap<_, _> =
+            self.records.iter().zip(0..).map(|(r, at)| (&r.key, at)).collect();
+        let kept =
+            self.records.iter().zip(0..).filter(|(r, at)| last[&r.key] == *at && r.value.is_some());
+        let mut compacted = Topic::default();
+        compacted.append(kept.map(|(record, _)| record.clone()).collect());
+        compacted
+    }
+}
+
+#[test]
+fn records_have_the_known_bytes() {
+    let mut topic = Topic::default();
+    topic.register(avro("a", json!("int"))).unwrap();
+    topic.set_level(None, Level::Full).unwrap();
+    topic.run(|state| state.set_mode(Some("é😀"), Mode::Import, false)).unwrap();
+    topic.run(|state| state.delete_subject("a", false)).unwrap();
+    let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).unwrap();
+    let line = |r: &Record| format!("{} {}", text(&r.key), text(r.value.as_ref().unwrap()));
+    assert_eq!(
+        topic.records.iter().map(line).collect::<Vec<_>>(),
+        [
+            r#"{"keytype":"SCHEMA","subject":"a","version":1,"magic":1} {"subject":"a","version":1,"id":1,"schema":"\"int\"","deleted":false}"#,
+            r#"{"keytype":"CONFIG","subject":null,"magic":0} {"compatibilityLevel":"FULL"}"#,
+            r#"{"keytype":"MODE","subject":"é\uD83D\uDE00","magic":0} {"subject":"é😀","mode":"IMPORT"}"#,
+            r#"{"keytype":"DELETE_SUBJECT","subject":"a","magic":0} {"subject":"a","version":1}"#,
+        ]
+    );
+}
+
+#[test]
+fn a_schema_has_one_id_in_all_subjects_and_spellings() {
+    let mut topic = Topic::default();
+    assert_eq!(topic.register(avro("a", json!("int"))), Ok((1, 1)));
+    assert_eq!(topic.register(avro("a", json!("long"))), Ok((2, 2)));
+    assert_eq!(topic.register(avro("a", json!({ "type": "int" }))), Ok((1, 1)));
+    assert_eq!(topic.register(avro("b", json!("long"))), Ok((2, 1)));
+    assert_eq!(topic.records.len(), 3);
+}
+
+#[test]
+fn normalizing_finds_a_version_that_was_stored_without() {
+    let mut topic = Topic::default();
+    topic.register(avro("a", json!({ "type": "int", "z": 1, "y": 2 }))).unwrap();
+    let mut sorted = avro("a", json!({ "type": "int", "y": 2, "z": 1 }));
+    assert_eq!(topic.state.lookup(&sorted, Shown::Live), Err(Refusal::NoSchema));
+    sorted.normalize = true;
+    assert_eq!(topic.register(sorted), Ok((1, 1)));
+}
+
+#[test]
+fn each_level_asks_its_versions_in_its_direction() {
+    use Level::*;
+    // The earlier versions are ["int", "string"] and ["int", "null"].
+    for (new, admitted_by) in [
+        (json!("boolean"), &[None][..]),
+        (json!(["long", "null"]), &[None, Backward]),
+        (json!(["int", "null", "string"]), &[None, Backward, BackwardTransitive]),
+        (json!("null"), &[None, Forward]),
+        (json!("int"), &[None, Forward, ForwardTransitive]),
+        (json!(["null", "int"]), &[None, Backward, Forward, Full]),
+    ] {
+        for level in
+            [None, Backward, BackwardTransitive, Forward, ForwardTransitive, Full, FullTransitive]
+        {
+            let mut topic = Topic::default();
+            topic.set_level(Option::None, None).unwrap();
+            topic.register(avro("a", json!(["int", "string"]))).unwrap();
+            topic.register(avro("a", json!(["int", "null"]))).unwrap();
+            topic.set_level(Some("a"), level).unwrap();
+            let expected = if admitted_by.contains(&level) { Ok((3, 3)) } else { Err(409) };
+            assert_eq!(topic.register(avro("a", new.clone())), expected, "{new} {level:?}");
+        }
+    }
+}
+
+#[test]
+fn a_soft_delete_keeps_the_id_and_comes_before_a_permanent_one() {
+    let mut topic = Topic::default();
+    topic.register(avro("a", json!("int"))).unwrap();
+    assert_eq!(topic.delete("a", 1, true), Err(40407));
+    assert_eq!(topic.run(|state| state.delete_subject("a", true)), Err(40405));
+    assert_eq!(topic.delete("a", 1, false), Ok(1));
+    assert_eq!(topic.delete("a", 1, false), Err(40406));
+    assert_eq!(topic.run(|state| state.delete_subject("a", false)), Err(40404));
+    assert!(topic.state.by_id(1).is_ok() && topic.state.subjects("", Shown::Live).count() == 0);
+    assert_eq!(topic.register(avro("a", json!("int"))), Ok((1, 2)));
+    assert_eq!(topic.delete("a", 1, true), Err(40402), "version 2 took its place");
+}
+
+#[test]
+fn what_is_referred_to_stays() {
+    let mut topic = Topic::default();
+    let references = json!([{ "name": "E", "subject": "e", "version": -1 }]);
+    let user = candidate("a", json!({ "schema": r#"["null","E"]"#, "references": references }));
+    assert_eq!(topic.register(user.clone()), Err(42201));
+    topic.register(avro("e", json!({ "type": "enum", "name": "E", "symbols": ["A"] }))).unwrap();
+    assert_eq!(topic.register(user), Ok((2, 1)));
+    assert_eq!(topic.delete("e", 1, false), Err(42206));
+    assert_eq!(topic.run(|state| state.delete_subject("e", false)), Err(42206));
+    topic.delete("a", 1, false).unwrap();
+    topic.delete("e", 1, false).unwrap();
+    assert_eq!(topic.delete("e", 1, true), Err(42206), "id 2 can still be read");
+    topic.delete("a", 1, true).unwrap();
+    assert_eq!(topic.delete("e", 1, true), Ok(1));
+}
+
+#[test]
+fn modes_say_who_may_write_and_who_names_ids() {
+    let mut topic = Topic::default();
+    let import =
+        |schema, id, version| Candidate { id: Some(id), version, ..avro("b", json!(schema)) };
+    topic.register(avro("a", json!("int"))).unwrap();
+    assert_eq!(topic.register(import("long", 7, None)), Err(42205));
+    assert_eq!(topic.run(|state| state.set_mode(None, Mode::Import, false)), Err(42205));
+    topic.run(|state| state.set_mode(Some("b"), Mode::Import, false)).unwrap();
+    assert_eq!(topic.register(avro("b", json!("long"))), Err(42205));
+    assert_eq!(topic.register(import("long", 1, None)), Err(42205));
+    assert_eq!(topic.register(import("long", 7, Some(5))), Ok((7, 5)));
+    assert_eq!(topic.register(import("null", 3, Some(5))), Err(42205));
+    assert_eq!(topic.register(import("null", 3, None)), Ok((3, 6)));
+    assert_eq!(topic.register(avro("c", json!("bytes"))), Ok((8, 1)));
+
+    topic.run(|state| state.set_mode(None, Mode::ReadonlyOverride, false)).unwrap();
+    assert_eq!(topic.register(import("float", 9, None)), Err(42205));
+    assert_eq!(
+        (topic.delete("a", 1, false), topic.set_level(None, Level::None)),
+        (Err(42205), Err(42205))
+    );
+    assert_eq!(topic.register(avro("a", json!("int"))), Ok((1, 1)), "nothing changes by that");
+}
+
+#[test]
+fn the_topic_of_another_registry_is_taken_over() {
+    let mut topic = Topic::default();
+    topic.raw(r#"{"keytype":"NOOP","magic":0}"#, None);
+    topic.raw(r#"{"keytype":"CONTEXT","tenant":"default","context":".x","magic":0}"#, Some("{}"));
+    topic.raw(
+        r#"{"subject":"old","version":1,"magic":0,"keytype":"SCHEMA"}"#,
+        Some(r#"{"subject":"old","version":1,"id":4,"schema":"{ \"type\": \"int\" }","guid":"g"}"#),
+    );
+    let gone = r#"{"keytype":"SCHEMA","subject":"gone","version":1,"magic":1}"#;
+    topic.raw(
+        gone,
+        Some(r#"{"subject":"gone","version":1,"id":9,"schema":"\"null\"","deleted":true}"#),
+    );
+    topic.raw(gone, None);
+    topic.append(topic.state.unrecorded_ids());
+
+    assert_eq!(topic.register(avro("old", json!("int"))), Ok((4, 1)));
+    topic.delete("old", 1, false).unwrap();
+    assert!(topic.records.last().unwrap().value.as_ref().unwrap().ends_with(br#""guid":"g"}"#));
+    topic.delete("old", 1, true).unwrap();
+    let mut compacted = topic.compacted();
+    assert_eq!(compacted.state.subjects("", Shown::All).count(), 0, "both keys are removed");
+    assert_eq!(compacted.register(avro("new", json!("long"))), Ok((10, 1)));
+}
+
+#[test]
+fn no_id_gets_a_second_schema_and_compaction_changes_nothing() {
+    let everything = |topic: &Topic| topic.state.within(None).cloned().collect::<Vec<_>>();
+    for seed in 0..100 {
+        let mut random = fastrand::Rng::with_seed(seed);
+        let (mut topic, mut meanings) = (Topic::default(), HashMap::new());
+        topic.set_level(None, Level::None).unwrap();
+        for _ in 0..100 {
+            let subject = ["a", "b"][random.usize(..2)];
+            let schema = json!({ "type": "fixed", "name": "F", "size": random.u8(..6) });
+            let mode = [Mode::Import, Mode::Readwrite][random.usize(..2)];
+            match random.u8(..10) {
+                0 => _ = topic.run(|state| state.set_mode(None, mode, true)),
+                1 | 2 => _ = topic.run(|state| state.delete_subject(subject, random.bool())),
+                3 | 4 => _ = topic.delete(subject, random.i32(1..4), random.bool()),
+                5 => {
+                    let compacted = topic.compacted();
+                    assert_eq!(everything(&compacted), everything(&topic), "seed {seed}");
+                    topic = compacted;
+                }
+                _ => {
+                    let id = (topic.state.mode(None) == Mode::Import).then(|| random.i32(1..12));
+                    let version = id.map(|_| random.i32(1..4));
+                    if let Ok((id, _)) =
+                        topic.register(Candidate { id, version, ..avro(subject, schema.clone()) })
+                    {
+                        assert_eq!(
+                            meanings.entry(id).or_insert(schema.clone()),
+                            &schema,
+                            "seed {seed}"
+                        );
+                    }
+                }
+            }
+        }
+    }
+}

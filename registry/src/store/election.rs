@@ -1,0 +1,227 @@
+//! The instances are members of one Kafka group, which names the one that writes.
+//!
+//! The election only keeps instances from shutting each other out in turn. That no two write at once is the writer's business.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use client::{
+    Assigned, BoxFuture, Client, ClientError, GroupConfig, GroupError, GroupMember, GroupProtocol,
+    JoinedMember, LostReason,
+};
+use parking_lot::Mutex;
+use protocol::Str;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use tokio::sync::watch;
+
+use crate::RegistryConfig;
+
+/// The shortest session that brokers allow by default: after a leader was killed, changes wait for so long.
+const SESSION_TIMEOUT_MS: u32 = 6_000;
+const HEARTBEAT_INTERVAL_MS: u32 = 500;
+/// Confluent's instances have the same type and another protocol, so the coordinator lets only one kind into the group.
+const PROTOCOL_TYPE: &str = "sr";
+const PROTOCOL: &str = "vltava-v1";
+
+/// Who writes, as far as this instance knows.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Leader {
+    This,
+    /// With its URL, if it has one.
+    Other(Option<String>),
+    /// With the reason.
+    Unknown(String),
+}
+
+/// What each member says when it joins.
+#[derive(Debug, Serialize, Deserialize)]
+struct Introduction {
+    url: Option<String>,
+    /// Registries with different topics may have left the group's name as it was. Each gets a leader.
+    topic: String,
+    /// The last generation in which it led.
+    led_in: Option<i32>,
+}
+
+/// What each member is told.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+struct Elected {
+    member_id: String,
+    url: Option<String>,
+}
+
+#[derive(Debug)]
+pub(crate) struct Election {
+    member: GroupMember,
+    voter: Arc<Voter>,
+}
+
+#[derive(Debug)]
+struct Voter {
+    url: Option<String>,
+    topic: String,
+    leader: watch::Sender<Leader>,
+    record: Mutex<Record>,
+}
+
+/// This instance's past.
+#[derive(Debug, Default)]
+struct Record {
+    led_in: Option<i32>,
+    /// How often it has begun to lead.
+    term: u64,
+    /// The group has refused it, and it has not asked again.
+    is_refused: bool,
+}
+
+impl Election {
+    pub(super) fn join(client: &Client, config: &RegistryConfig, url: Option<String>) -> Election {
+        let group = GroupConfig {
+            session_timeout_ms: SESSION_TIMEOUT_MS,
+            heartbeat_interval_ms: HEARTBEAT_INTERVAL_MS,
+            rebalance_timeout_ms: SESSION_TIMEOUT_MS,
+            ..GroupConfig::new(&config.group_id)
+        };
+        let leader = watch::Sender::new(Leader::Unknown("the group has not answered".to_owned()));
+        let voter =
+            Arc::new(Voter { url, topic: config.topic.clone(), leader, record: Mutex::default() });
+        Election { member: GroupMember::start(client, group, Arc::clone(&voter) as _), voter }
+    }
+
+    pub(crate) fn leader(&self) -> Leader {
+        self.voter.leader.borrow().clone()
+    }
+
+    /// Returns when the group has named somebody else than `old`.
+    pub(crate) async fn replaced(&self, old: &Leader) {
+        let is_new = |now: &Leader| now != old && !matches!(now, Leader::Unknown(_));
+        // The sender lives as long as `self`.
+        let _ = self.voter.leader.subscribe().wait_for(is_new).await;
+    }
+
+    /// Names an unbroken time as the leader; `None` when this instance does not lead, or has been paused for too long to know.
+    pub(super) fn term(&self) -> Option<u64> {
+        let leads = self.leader() == Leader::This && self.member.is_current();
+        leads.then(|| self.voter.record.lock().term)
+    }
+
+    /// Somebody else has written: this instance does not lead until the group says so again.
+    pub(super) fn doubt(&self) {
+        self.voter.tell(Leader::Unknown("another instance has written".to_owned()));
+        self.member.rejoin();
+    }
+
+    /// Asks the group again if it has refused this instance.
+    pub(super) fn try_again(&self) {
+        if std::mem::take(&mut self.voter.record.lock().is_refused) {
+            self.member.rejoin();
+        }
+    }
+
+    pub(super) async fn leave(&self) {
+        self.member.leave().await;
+    }
+}
+
+impl Voter {
+    fn tell(&self, leader: Leader) {
+        if *self.leader.borrow() == leader {
+            return;
+        }
+        match &leader {
+            Leader::This => {
+                self.record.lock().term += 1;
+                tracing::info!("this instance leads the schema registry");
+            }
+            Leader::Other(url) => tracing::info!(url, "another instance leads the schema registry"),
+            Leader::Unknown(reason) => tracing::warn!(reason, "the schema registry has no leader"),
+        }
+        self.leader.send_replace(leader);
+    }
+}
+
+impl GroupProtocol for Voter {
+    fn protocol_type(&self) -> Str {
+        Str::from_static(PROTOCOL_TYPE)
+    }
+
+    fn protocols(&self) -> Vec<(Str, Bytes)> {
+        let led_in = self.record.lock().led_in;
+        let said = Introduction { url: self.url.clone(), topic: self.topic.clone(), led_in };
+        vec![(Str::from_static(PROTOCOL), json!(said).to_string().into())]
+    }
+
+    fn assign<'a>(
+        &'a self,
+        _protocol: &'a str,
+        members: &'a [JoinedMember],
+    ) -> BoxFuture<'a, Result<Vec<(Str, Bytes)>, ClientError>> {
+        let read = |member: &'a JoinedMember| {
+            Some((&*member.member_id, serde_json::from_slice(&member.metadata).ok()?))
+        };
+        let members: Vec<(&str, Introduction)> = members.iter().filter_map(read).collect();
+        let told = members.iter().map(|(id, said)| {
+            (Str::copy(id), json!(elect(&members, &said.topic)).to_string().into())
+        });
+        Box::pin(std::future::ready(Ok(told.collect())))
+    }
+
+    /// The leader goes on while the group decides, which mostly confirms it.
+    fn revoke(&self) -> BoxFuture<'_, ()> {
+        Box::pin(std::future::ready(()))
+    }
+
+    fn lost(&self, _reason: LostReason) {
+        self.tell(Leader::Unknown("this instance has lost its place in the group".to_owned()));
+    }
+
+    fn assigned(&self, assigned: Assigned) {
+        self.tell(match serde_json::from_slice::<Elected>(&assigned.data) {
+            Ok(elected) if elected.member_id == *assigned.member_id => {
+                self.record.lock().led_in = Some(assigned.generation);
+                Leader::This
+            }
+            Ok(elected) => Leader::Other(elected.url),
+            Err(error) => Leader::Unknown(format!("the group's answer cannot be read: {error}")),
+        });
+    }
+
+    fn failed(&self, error: GroupError) {
+        self.record.lock().is_refused = true;
+        self.tell(Leader::Unknown(format!(
+            "{error}; stop other kinds of registries in this group"
+        )));
+    }
+}
+
+/// Whoever led last goes on, if others can reach it.
+fn elect(members: &[(&str, Introduction)], topic: &str) -> Option<Elected> {
+    let candidates = members.iter().filter(|(_, said)| said.topic == topic);
+    let (id, said) = candidates.max_by_key(|(id, said)| (said.url.is_some(), said.led_in, *id))?;
+    Some(Elected { member_id: (*id).to_owned(), url: said.url.clone() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_topic_is_led_by_the_reachable_member_that_led_last() {
+        let member = |id, topic: &str, reachable: bool, led_in| {
+            let url = reachable.then(|| format!("http://{id}"));
+            (id, Introduction { url, topic: topic.to_owned(), led_in })
+        };
+        let members = [
+            member("a", "one", true, Some(7)),
+            member("b", "one", true, Some(3)),
+            member("c", "one", true, None),
+            member("d", "two", true, None),
+            member("e", "two", false, Some(9)),
+        ];
+        let leader = |topic| elect(&members, topic).map(|elected| elected.member_id);
+        assert_eq!(leader("one").as_deref(), Some("a"));
+        assert_eq!(leader("two").as_deref(), Some("d"));
+        assert_eq!(leader("three"), None);
+    }
+}

@@ -1,0 +1,124 @@
+//! The state that the topic's records make, and questions to it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::{
+    AutoOffsetReset, Client, Consumer, ConsumerConfig, Isolation, OffsetSpec, TopicPartition,
+};
+use tokio::sync::{Notify, RwLock, watch};
+use tokio::time::timeout;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::tail::{Progress, Tail};
+use crate::error::Refusal;
+use crate::state::State;
+
+/// How often somebody who waits has the position looked at. A poll does not return for a transaction's marker alone.
+const NUDGE: Duration = Duration::from_millis(2);
+/// Longest wait for the end of the topic at the start without any progress. A transaction that was left open ends sooner.
+const STALL: Duration = Duration::from_secs(60);
+/// Longest wait for the end of the topic before a question is answered.
+const READ_TIMEOUT: Duration = Duration::from_secs(5);
+
+#[derive(Debug)]
+pub(crate) struct Log {
+    client: Client,
+    partition: TopicPartition,
+    state: Arc<RwLock<State>>,
+    progress: watch::Receiver<Progress>,
+    nudge: Arc<Notify>,
+    _tail: AbortOnDropHandle<()>,
+}
+
+impl Log {
+    /// Returns when the topic is read to its end.
+    pub(super) async fn open(client: &Client, topic: &str, state: State) -> Result<Log, Refusal> {
+        let partition = TopicPartition::new(topic.to_owned(), 0);
+        let config = ConsumerConfig {
+            auto_offset_reset: AutoOffsetReset::Earliest,
+            isolation: Isolation::ReadCommitted,
+            ..ConsumerConfig::default()
+        };
+        let consumer = Consumer::new(client, config);
+        consumer.assign(vec![partition.clone()]);
+        let (sender, progress) = watch::channel(Progress::At(0));
+        let (state, nudge) = (Arc::new(RwLock::new(state)), Arc::new(Notify::new()));
+        let tail = Tail {
+            consumer,
+            partition: partition.clone(),
+            state: Arc::clone(&state),
+            progress: sender,
+            nudge: Arc::clone(&nudge),
+        };
+        let _tail = AbortOnDropHandle::new(tokio::spawn(tail.run()));
+        let log = Log { client: client.clone(), partition, state, progress, nudge, _tail };
+        loop {
+            let before = *log.progress.borrow();
+            match log.catch_up(STALL).await {
+                Err(Refusal::Timeout(_)) if *log.progress.borrow() != before => {}
+                result => return result.map(|()| log),
+            }
+        }
+    }
+
+    /// Fails when only a restart helps.
+    pub(crate) fn check(&self) -> Result<(), Refusal> {
+        if *self.progress.borrow() != Progress::Lost && self.progress.has_changed().is_ok() {
+            return Ok(());
+        }
+        Err(Refusal::Store(format!(
+            "the topic {} was deleted or has lost records; restore it and start the registry again",
+            self.partition.topic
+        )))
+    }
+
+    /// Waits until the state has all that the topic has now.
+    pub(super) async fn catch_up(&self, patience: Duration) -> Result<(), Refusal> {
+        let topic = &self.partition.topic;
+        let reach_end = async {
+            self.check()?;
+            let asked = [(self.partition.clone(), OffsetSpec::Latest)];
+            for (_, end) in self.client.admin().list_offsets(&asked).await {
+                let failed =
+                    |error| Refusal::Store(format!("failed to find the end of {topic}: {error}"));
+                let end = end.map_err(failed)?.offset;
+                let mut progress = self.progress.clone();
+                while matches!(*progress.borrow_and_update(), Progress::At(next) if next < end) {
+                    self.check()?;
+                    self.nudge.notify_one();
+                    let _ = timeout(NUDGE, progress.changed()).await;
+                }
+            }
+            self.check()
+        };
+        timeout(patience, reach_end).await.unwrap_or_else(|_| {
+            Err(Refusal::Timeout(format!("failed to read {topic} to its end within {patience:?}")))
+        })
+    }
+
+    /// Asks the state as it is, on a thread that may parse schemas for a while.
+    pub(crate) async fn ask<T: Send + 'static>(
+        &self,
+        question: impl FnOnce(&State) -> Result<T, Refusal> + Send + 'static,
+    ) -> Result<T, Refusal> {
+        let state = Arc::clone(&self.state).read_owned().await;
+        let answer = tokio::task::spawn_blocking(move || question(&state)).await;
+        answer.map_err(|error| Refusal::Http(500, error.to_string()))?
+    }
+
+    /// Asks the state as it is, about something that takes no time.
+    pub(crate) async fn peek<T>(&self, question: impl FnOnce(&State) -> T) -> T {
+        question(&*self.state.read().await)
+    }
+
+    /// Asks the state when it has every change that any instance has answered. While the brokers are away, what is known is still
+    /// told, but nothing is said to be missing.
+    pub(crate) async fn read<T: Send + 'static>(
+        &self,
+        question: impl FnOnce(&State) -> Result<T, Refusal> + Send + 'static,
+    ) -> Result<T, Refusal> {
+        let current = self.catch_up(READ_TIMEOUT).await;
+        self.ask(question).await.map_err(|refusal| current.err().unwrap_or(refusal))
+    }
+}

@@ -1,0 +1,96 @@
+//! The state in a topic: every instance reads it (`log`), and the one that the group names (`election`) writes it (`writer`).
+
+mod election;
+mod log;
+mod tail;
+mod topic;
+mod writer;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::Client;
+use tokio::time::timeout;
+
+use crate::error::Refusal;
+use crate::state::{Decision, State};
+use crate::{RegistryConfig, StartError};
+use election::Election;
+pub(crate) use election::Leader;
+use log::Log;
+use writer::Writer;
+
+/// Pause before something that failed is tried again.
+const BACK_OFF: Duration = Duration::from_millis(500);
+/// How long a change may wait for those before it.
+const TURN_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long an instance that stops tries to tell the group.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
+
+#[derive(Debug)]
+pub(crate) struct Store {
+    pub(crate) log: Log,
+    pub(crate) election: Election,
+    /// One change at a time, from its decision until it is read back.
+    writer: tokio::sync::Mutex<Writer>,
+}
+
+impl Store {
+    pub(crate) async fn open(
+        client: Client,
+        config: &RegistryConfig,
+        url: Option<String>,
+        state: State,
+    ) -> Result<Arc<Store>, StartError> {
+        topic::ensure(&client.admin(), config).await?;
+        let log = Log::open(&client, &config.topic, state).await.map_err(|error| {
+            StartError::Topic { topic: config.topic.clone(), reason: error.to_string() }
+        })?;
+        let election = Election::join(&client, config, url);
+        let writer = Writer::new(client, &config.topic).into();
+        Ok(Arc::new(Store { log, election, writer }))
+    }
+
+    /// Decides on the whole topic and appends the decision's records. It goes on if the caller does not wait.
+    pub(crate) async fn change<T: Send + 'static>(
+        self: &Arc<Self>,
+        decide: impl FnOnce(&State) -> Result<Decision<T>, Refusal> + Send + 'static,
+    ) -> Result<T, Refusal> {
+        let store = Arc::clone(self);
+        let changed = tokio::spawn(async move {
+            let mut writer = timeout(TURN_TIMEOUT, store.writer.lock()).await.map_err(|_| {
+                Refusal::Timeout("earlier changes are not written yet; try again".to_owned())
+            })?;
+            writer.change(&store.log, &store.election, decide).await
+        });
+        changed.await.map_err(|error| Refusal::Http(500, error.to_string()))?
+    }
+
+    /// Takes the topic over whenever this instance leads and has no producer, without waiting for a request: a transaction that was
+    /// left open holds up all readers until then. It never returns.
+    pub(crate) async fn lead(&self) {
+        let mut failing = false;
+        loop {
+            self.election.try_again();
+            if self.election.term().is_some() {
+                let mut writer = self.writer.lock().await;
+                let mut result = Ok(());
+                if !writer.is_ready(&self.election) {
+                    let keep_ids = |state: &State| {
+                        Ok(Decision { records: state.unrecorded_ids(), answer: () })
+                    };
+                    result = writer.change(&self.log, &self.election, keep_ids).await;
+                }
+                if let (Err(error), false) = (&result, failing) {
+                    tracing::warn!(%error, "failed to begin as the leader; trying again");
+                }
+                failing = result.is_err();
+            }
+            tokio::time::sleep(BACK_OFF).await;
+        }
+    }
+
+    pub(crate) async fn close(&self) {
+        let _ = timeout(LEAVE_TIMEOUT, self.election.leave()).await;
+    }
+}

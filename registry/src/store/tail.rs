@@ -1,0 +1,84 @@
+//! The task that reads the topic into the state.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::{Consumer, ConsumerRecord, TopicPartition};
+use tokio::sync::{Notify, RwLock, watch};
+
+use super::BACK_OFF;
+use crate::state::{Record, State};
+
+const POLL: Duration = Duration::from_secs(1);
+
+/// How far the topic is read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Progress {
+    /// The offset of the next record.
+    At(i64),
+    /// The topic no longer has what the state was made of.
+    Lost,
+}
+
+pub(super) struct Tail {
+    pub(super) consumer: Consumer,
+    pub(super) partition: TopicPartition,
+    pub(super) state: Arc<RwLock<State>>,
+    pub(super) progress: watch::Sender<Progress>,
+    /// Ends a poll, so that the position is told.
+    pub(super) nudge: Arc<Notify>,
+}
+
+impl Tail {
+    pub(super) async fn run(self) {
+        let topic = &self.partition.topic;
+        let (mut next, mut topic_id, mut failing) = (0, None, false);
+        loop {
+            let polled = tokio::select! {
+                biased;
+                polled = self.consumer.poll(POLL) => polled,
+                () = self.nudge.notified() => Ok(Vec::new()),
+            };
+            let records = match polled {
+                Ok(records) => records,
+                Err(error) => {
+                    if !std::mem::replace(&mut failing, true) {
+                        tracing::warn!(%topic, %error, "failed to read the schemas; trying again");
+                    }
+                    tokio::time::sleep(BACK_OFF).await;
+                    continue;
+                }
+            };
+            let position = self.consumer.position(&self.partition).unwrap_or(next);
+            let mut is_lost = position < next;
+            if let Some(first) = records.first() {
+                failing = false;
+                let id = self.consumer.topic_id(&self.partition);
+                is_lost |= first.offset < next || topic_id.is_some_and(|known| Some(known) != id);
+                topic_id = id;
+            }
+            if is_lost {
+                // Going on would give out again the ids that the lost records had.
+                tracing::error!(%topic, "the topic was deleted or has lost records; no change is taken any more");
+                self.progress.send_replace(Progress::Lost);
+                return;
+            }
+            self.apply(records).await;
+            if std::mem::replace(&mut next, position) != position {
+                self.progress.send_replace(Progress::At(position));
+            }
+        }
+    }
+
+    async fn apply(&self, records: Vec<ConsumerRecord>) {
+        if records.is_empty() {
+            return;
+        }
+        let mut state = self.state.write().await;
+        for ConsumerRecord { key, value, offset, topic, .. } in records {
+            if let Err(reason) = state.apply(&Record { key: key.unwrap_or_default(), value }) {
+                tracing::warn!(%topic, offset, %reason, "passing over a record");
+            }
+        }
+    }
+}

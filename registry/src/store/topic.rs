@@ -1,0 +1,83 @@
+//! Makes the topic, and refuses one in which schemas would be lost or have no order.
+
+use std::time::Duration;
+
+use client::{Admin, ClientError, NewTopic};
+use protocol::ErrorCode;
+
+use crate::{RegistryConfig, StartError};
+
+const DEFAULT_REPLICAS: usize = 3;
+/// A broker may not know a topic that was made just now: how often it is asked, and the pause between.
+const ATTEMPTS: usize = 300;
+const PAUSE: Duration = Duration::from_millis(100);
+
+pub(super) async fn ensure(admin: &Admin, config: &RegistryConfig) -> Result<(), StartError> {
+    let topic = config.topic.clone();
+    let reason = match describe_or_create(admin, config).await {
+        Err(source) => return Err(StartError::Client { topic, source }),
+        Ok((1, policy)) if policy.split(',').all(|word| word.trim() == "compact") => return Ok(()),
+        Ok((1, policy)) => format!(
+            "it has cleanup.policy={policy}, so retention would delete them; set cleanup.policy=compact"
+        ),
+        Ok((partitions, _)) => {
+            format!("it has {partitions} partitions, and only one gives its records an order")
+        }
+    };
+    Err(StartError::Topic { topic, reason })
+}
+
+/// The number of partitions and the cleanup policy.
+async fn describe_or_create(
+    admin: &Admin,
+    config: &RegistryConfig,
+) -> Result<(usize, String), ClientError> {
+    let mut described = describe(admin, &config.topic).await;
+    if is(&described, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) {
+        let created = create(admin, config).await;
+        if !is(&created, ErrorCode::TOPIC_ALREADY_EXISTS) {
+            created?;
+        }
+    }
+    for _ in 0..ATTEMPTS {
+        if !described.as_ref().is_err_and(|e| e.code().is_some_and(|code| code.is_retriable())) {
+            break;
+        }
+        tokio::time::sleep(PAUSE).await;
+        described = describe(admin, &config.topic).await;
+    }
+    described
+}
+
+fn is<T>(result: &Result<T, ClientError>, code: ErrorCode) -> bool {
+    result.as_ref().is_err_and(|error| error.code() == Some(code))
+}
+
+async fn create(admin: &Admin, config: &RegistryConfig) -> Result<(), ClientError> {
+    let mut topic = NewTopic::new(&config.topic)
+        .with_partitions(1)
+        .with_config("cleanup.policy", "compact")
+        .with_config("unclean.leader.election.enable", "false");
+    topic.replication_factor = match config.replication_factor {
+        Some(given) => given,
+        None => admin.describe_cluster().await?.brokers.len().clamp(1, DEFAULT_REPLICAS) as i16,
+    };
+    if topic.replication_factor >= 3 {
+        topic = topic.with_config("min.insync.replicas", "2");
+    }
+    let created = admin.create_topics(vec![topic]).await?;
+    Ok(created.into_iter().try_for_each(|(_, result)| result)?)
+}
+
+async fn describe(admin: &Admin, topic: &str) -> Result<(usize, String), ClientError> {
+    let names = [topic.to_owned()];
+    let missing = || ClientError::Incomplete("the topic");
+    let description = admin.describe_topics(&names).await?.pop().ok_or_else(missing)?;
+    if let Some(error) = description.error {
+        return Err(error.into());
+    }
+    let (_, configs) = admin.describe_topic_configs(&names).await?.pop().ok_or_else(missing)?;
+    let policy = configs?.into_iter().find(|config| config.name == "cleanup.policy");
+    let policy = policy.and_then(|policy| policy.value);
+    Ok((description.partitions.len(), policy.ok_or(ClientError::Incomplete("cleanup.policy"))?))
+}

@@ -1,0 +1,111 @@
+//! Appends the leader's decisions, each in a transaction.
+//!
+//! All instances have one transactional id. Whoever begins with it shuts out the producer before, and ends the transaction that this
+//! one left open. A producer that has failed in any way is therefore dropped: the next one learns the outcome from the topic.
+
+use std::time::Duration;
+
+use client::{
+    Client, ProducerConfig, ProducerRecord, TransactionConfig, TransactionError,
+    TransactionalProducer,
+};
+
+use super::{Election, Log};
+use crate::error::Refusal;
+use crate::state::{Decision, Record, State};
+
+/// Longest wait for each step of a change.
+const TIMEOUT_MS: u32 = 20_000;
+const TIMEOUT: Duration = Duration::from_millis(TIMEOUT_MS as u64);
+
+#[derive(Debug)]
+pub(super) struct Writer {
+    client: Client,
+    topic: String,
+    /// A producer all of whose transactions are known to have ended, and the term in which it began.
+    producer: Option<(TransactionalProducer, u64)>,
+}
+
+impl Writer {
+    pub(super) fn new(client: Client, topic: &str) -> Writer {
+        Writer { client, topic: topic.to_owned(), producer: None }
+    }
+
+    pub(super) fn is_ready(&self, election: &Election) -> bool {
+        self.producer.as_ref().is_some_and(|(_, term)| Some(*term) == election.term())
+    }
+
+    pub(super) async fn change<T: Send + 'static>(
+        &mut self,
+        log: &Log,
+        election: &Election,
+        decide: impl FnOnce(&State) -> Result<Decision<T>, Refusal> + Send + 'static,
+    ) -> Result<T, Refusal> {
+        log.check()?;
+        let term = election.term();
+        let term =
+            term.ok_or_else(|| Refusal::NoLeader("this instance does not lead".to_owned()))?;
+        let producer = match self.producer.take() {
+            Some((producer, began)) if began == term => producer,
+            _ => self.begin().await.map_err(|error| self.unwritten(error, election))?,
+        };
+        // After the producer has begun: nobody else can add to the topic without shutting it out.
+        log.catch_up(TIMEOUT).await?;
+        let decision = log.ask(decide).await;
+        if let Ok(Decision { records, .. }) = &decision
+            && !records.is_empty()
+        {
+            self.send(&producer, records).await.map_err(|error| self.unwritten(error, election))?;
+            producer.commit_transaction().await.map_err(|error| {
+                let topic = &self.topic;
+                Refusal::Store(format!("the change may or may not be in {topic}: {error}"))
+            })?;
+            log.catch_up(TIMEOUT).await?;
+        }
+        self.producer = Some((producer, term));
+        decision.map(|decision| decision.answer)
+    }
+
+    async fn begin(&self) -> Result<TransactionalProducer, TransactionError> {
+        let config = ProducerConfig {
+            linger_ms: 0,
+            max_block_ms: TIMEOUT_MS,
+            delivery_timeout_ms: TIMEOUT_MS,
+            ..ProducerConfig::default()
+        };
+        let mut transactions = TransactionConfig::new(format!("schema-registry-{}", self.topic));
+        transactions.transaction_timeout_ms = TIMEOUT_MS;
+        let producer = TransactionalProducer::new(&self.client, config, transactions);
+        producer.init_transactions().await?;
+        Ok(producer)
+    }
+
+    async fn send(
+        &self,
+        producer: &TransactionalProducer,
+        records: &[Record],
+    ) -> Result<(), TransactionError> {
+        producer.begin_transaction().await?;
+        for Record { key, value } in records.iter().cloned() {
+            let record = ProducerRecord {
+                topic: self.topic.clone().into(),
+                partition: Some(0),
+                key: Some(key),
+                value,
+                ..ProducerRecord::default()
+            };
+            // A record that fails makes the flush fail.
+            drop(producer.send(record).await?);
+        }
+        producer.flush().await
+    }
+
+    /// A failure before the commit: the change does not count.
+    fn unwritten(&self, error: TransactionError, election: &Election) -> Refusal {
+        if matches!(error, TransactionError::Fenced(_)) {
+            election.doubt();
+            return Refusal::NoLeader("another instance has taken over".to_owned());
+        }
+        Refusal::Store(format!("failed to write to {}: {error}", self.topic))
+    }
+}

@@ -1,0 +1,92 @@
+//! Several instances on one topic.
+
+use std::collections::BTreeSet;
+
+use serde_json::json;
+use tokio::task::JoinSet;
+
+use crate::schemas::numbered;
+use crate::support::{Api, Cluster, start};
+
+#[tokio::test]
+async fn a_follower_forwards_and_each_reads_at_once_what_the_other_registered() {
+    let cluster = Cluster::start().await;
+    let (first, leader) = cluster.registry().await;
+    let (_second, follower) = cluster.registry().await;
+    follower.until_metric("leader 0").await;
+    for number in 1..=20 {
+        let (writer, reader) =
+            if number % 2 == 0 { (&leader, &follower) } else { (&follower, &leader) };
+        let id = writer.register(number).await;
+        assert_eq!(id, u64::from(number));
+        match number % 4 {
+            0 | 1 => reader.assert_has(id, number).await,
+            _ => assert_eq!(reader.get(&format!("/subjects/s{number}/versions")).await, json!([1])),
+        }
+    }
+    let incompatible = json!({ "schema": numbered(2) }).to_string();
+    assert_eq!(follower.send("POST /subjects/s1/versions", incompatible).await.0, 409);
+
+    first.shutdown().await;
+    assert_eq!(follower.register(21).await, 21);
+    follower.until_metric("leader 1").await;
+}
+
+#[tokio::test]
+async fn a_paused_leader_is_replaced_and_does_not_write_over_the_new_one() {
+    let cluster = Cluster::start().await;
+    // All of the old leader runs on one thread, which a task can hold.
+    let apart =
+        tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+    let (old_registry, old) = apart.spawn(start(cluster.config())).await.unwrap();
+    let (_registry, new) = cluster.registry().await;
+    assert_eq!(old.register(10).await, 1);
+
+    let (resume, paused) = std::sync::mpsc::channel::<()>();
+    apart.spawn(async move { paused.recv() });
+    new.until_metric("leader 1").await;
+    let waiting = tokio::spawn({
+        let old = old.clone();
+        async move { old.register(30).await }
+    });
+    assert_eq!(new.register(20).await, 2);
+    drop(resume);
+
+    assert_eq!(waiting.await.unwrap(), 3);
+    for api in [&old, &new] {
+        api.assert_has(2, 20).await;
+        api.assert_has(3, 30).await;
+    }
+    old_registry.shutdown().await;
+    apart.shutdown_background();
+}
+
+/// Tries as a client does when the outcome is unknown.
+async fn register_until_answered(api: Api, number: u32) -> (u64, u32) {
+    let (request, body) =
+        (format!("POST /subjects/s{number}/versions"), json!({ "schema": numbered(number) }));
+    for _ in 0..50 {
+        if let (200, answer) = api.send(&request, body.to_string()).await {
+            return (answer["id"].as_u64().unwrap(), number);
+        }
+    }
+    panic!("{request} fails again and again");
+}
+
+#[tokio::test]
+async fn two_instances_that_both_lead_give_no_id_twice() {
+    let cluster = Cluster::start().await;
+    let mut config = cluster.config();
+    config.group_id = "another group".to_owned();
+    let instances = [cluster.registry().await, start(config).await];
+    let mut requests = JoinSet::new();
+    for number in 0..16 {
+        requests.spawn(register_until_answered(instances[number as usize % 2].1.clone(), number));
+    }
+    let answers = requests.join_all().await;
+    assert_eq!(answers.iter().map(|(id, _)| *id).collect::<BTreeSet<_>>(), (1..=16).collect());
+    for (id, number) in answers {
+        instances[0].1.assert_has(id, number).await;
+        instances[1].1.assert_has(id, number).await;
+    }
+}

@@ -1,0 +1,66 @@
+//! The routes of one instance.
+
+use serde_json::{Value, json};
+
+use crate::support::Cluster;
+
+const MANUAL: &str = include_str!("../../../docs/schema-registry.md");
+
+#[tokio::test]
+async fn the_manuals_session_goes_as_it_says() {
+    let cluster = Cluster::start().await;
+    let (_registry, api) = cluster.registry().await;
+    let session = MANUAL.split("```http\n").skip(1).map(|rest| rest.split("```").next().unwrap());
+    let exchanges: Vec<_> = session.flat_map(|block| block.trim().split("\n\n")).collect();
+    assert!(exchanges.len() >= 5);
+    for exchange in exchanges {
+        let (sent, expected) = exchange.split_once("\n→ ").unwrap();
+        let (request, body) = sent.split_once('\n').unwrap_or((sent, ""));
+        let expected: Value = serde_json::from_str(expected).unwrap();
+        assert_eq!(api.send(request, body.to_owned()).await.1, expected, "{request}");
+    }
+}
+
+#[tokio::test]
+async fn every_route_answers_as_clients_expect() {
+    let cluster = Cluster::start().await;
+    let (_registry, api) = cluster.registry().await;
+    // A request, its body, and the answer or its error code.
+    for line in include_str!("routes.txt").lines().filter(|line| !line.is_empty()) {
+        let [request, body, expected] = line.split('|').map(str::trim).collect::<Vec<_>>()[..]
+        else {
+            panic!("{line}")
+        };
+        let (status, answer) = api.send(request, body.to_owned()).await;
+        match expected.strip_prefix("error ") {
+            Some(code) => {
+                assert_eq!(answer["error_code"].to_string(), code, "{line}: {answer}");
+                assert!(code.starts_with(&status.to_string()), "{line}: {status}");
+            }
+            None => assert_eq!(
+                (status, answer),
+                (200, serde_json::from_str(expected).unwrap()),
+                "{line}"
+            ),
+        }
+    }
+}
+
+#[tokio::test]
+async fn web_pages_change_nothing_and_large_schemas_are_refused() {
+    let cluster = Cluster::start().await;
+    let (_registry, api) = cluster.registry().await;
+    let request = api.http.post(format!("{}/subjects/a/versions", api.url));
+    let request =
+        request.header("origin", "http://page.test").json(&json!({ "schema": "\"int\"" }));
+    assert_eq!(request.send().await.unwrap().status(), 403);
+
+    let of_size = |bytes| {
+        let schema = json!({ "type": "int", "doc": "x".repeat(bytes) }).to_string();
+        json!({ "schema": schema }).to_string()
+    };
+    let register = "POST /subjects/a/versions";
+    assert_eq!(api.send(register, of_size(1_000_000)).await.1["error_code"], 42201);
+    assert_eq!(api.get("/subjects").await, json!([]));
+    assert_eq!(api.send(register, of_size(999_000)).await.0, 200);
+}

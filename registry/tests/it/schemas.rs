@@ -1,0 +1,25 @@
+//! Schemas that differ by a number.
+
+use serde_json::{Value, json};
+
+use crate::support::Api;
+
+pub(crate) fn numbered(number: u32) -> String {
+    json!({ "type": "fixed", "name": "F", "size": number }).to_string()
+}
+
+impl Api {
+    pub(crate) async fn get(&self, path: &str) -> Value {
+        self.ok(&format!("GET {path}"), Value::Null).await
+    }
+
+    /// Registers a schema in a subject of its own. The answer is its id.
+    pub(crate) async fn register(&self, number: u32) -> u64 {
+        let request = format!("POST /subjects/s{number}/versions");
+        self.ok(&request, json!({ "schema": numbered(number) })).await["id"].as_u64().unwrap()
+    }
+
+    pub(crate) async fn assert_has(&self, id: u64, number: u32) {
+        assert_eq!(self.get(&format!("/schemas/ids/{id}")).await["schema"], numbered(number));
+    }
+}

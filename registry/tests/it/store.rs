@@ -1,0 +1,118 @@
+//! The topic: restarts, one that somebody else has made, and what befalls it.
+
+use client::{
+    Client, ClientConfig, NewTopic, Producer, ProducerConfig, ProducerRecord, TransactionConfig,
+    TransactionError, TransactionalProducer,
+};
+use registry::Registry;
+use serde_json::json;
+
+use crate::schemas::numbered;
+use crate::support::Cluster;
+
+fn client(cluster: &Cluster) -> Client {
+    Client::new(ClientConfig::new(&cluster.broker.addr().to_string()))
+}
+
+async fn create(cluster: &Cluster, name: &str, partitions: i32, policy: &str) {
+    let topic =
+        NewTopic::new(name).with_partitions(partitions).with_config("cleanup.policy", policy);
+    client(cluster).admin().create_topics(vec![topic]).await.unwrap().remove(0).1.unwrap();
+}
+
+/// The record of a numbered schema whose id is its number.
+fn record(number: u32) -> ProducerRecord {
+    let subject = format!("s{number}");
+    let key = json!({ "keytype": "SCHEMA", "subject": subject, "version": 1, "magic": 1 });
+    let value =
+        json!({ "subject": subject, "version": 1, "id": number, "schema": numbered(number) });
+    ProducerRecord::new("_schemas", value.to_string()).with_key(key.to_string())
+}
+
+#[tokio::test]
+async fn a_restart_keeps_schemas_settings_and_used_ids() {
+    let cluster = Cluster::start().await;
+    let (registry, api) = cluster.registry().await;
+    assert_eq!([api.register(10).await, api.register(20).await], [1, 2]);
+    api.ok("PUT /config", json!({ "compatibility": "NONE" })).await;
+    api.ok("DELETE /subjects/s20", json!(null)).await;
+    api.ok("DELETE /subjects/s20?permanent=true", json!(null)).await;
+    registry.shutdown().await;
+
+    let (_registry, api) = cluster.registry().await;
+    api.assert_has(1, 10).await;
+    assert_eq!(api.get("/config").await["compatibilityLevel"], "NONE");
+    assert_eq!(api.register(30).await, 3);
+}
+
+#[tokio::test]
+async fn a_topic_that_would_lose_or_reorder_schemas_is_refused() {
+    let cluster = Cluster::start().await;
+    for (topic, partitions, policy, reason) in [
+        ("deleting", 1, "delete", "retention would delete"),
+        ("both", 1, "compact,delete", "retention would delete"),
+        ("wide", 2, "compact", "2 partitions"),
+    ] {
+        create(&cluster, topic, partitions, policy).await;
+        let mut config = cluster.config();
+        config.topic = topic.to_owned();
+        let error = Registry::start(config).await.unwrap_err().to_string();
+        assert!(error.contains(reason), "{error}");
+    }
+}
+
+#[tokio::test]
+async fn an_existing_topic_is_taken_over_with_records_that_mean_nothing_here() {
+    let cluster = Cluster::start().await;
+    create(&cluster, "_schemas", 1, "compact").await;
+    let producer = Producer::new(&client(&cluster), ProducerConfig::default());
+    let other = |key: &'static str| ProducerRecord::new("_schemas", "{").with_key(key);
+    for record in [other(r#"{"keytype":"ASSOC","magic":0}"#), record(41), other("no JSON")] {
+        producer.send(record).await.unwrap().await.unwrap();
+    }
+    let (_registry, api) = cluster.registry().await;
+    assert_eq!([api.register(41).await, api.register(1).await], [41, 42]);
+}
+
+#[tokio::test]
+async fn a_leader_that_was_fenced_in_the_middle_of_a_write_has_written_nothing() {
+    let cluster = Cluster::start().await;
+    let (_registry, api) = cluster.registry().await;
+    assert_eq!(api.register(100).await, 1);
+    // As another leader does it, up to the commit.
+    let id = TransactionConfig::new("schema-registry-_schemas");
+    let other = TransactionalProducer::new(&client(&cluster), ProducerConfig::default(), id);
+    other.init_transactions().await.unwrap();
+    other.begin_transaction().await.unwrap();
+    other.send(record(2)).await.unwrap().await.unwrap();
+
+    assert_eq!(api.register(200).await, 2);
+    let late = other.commit_transaction().await;
+    assert!(matches!(late, Err(TransactionError::Fenced(_))), "{late:?}");
+    api.assert_has(2, 200).await;
+    assert_eq!(api.get("/subjects").await, json!(["s100", "s200"]));
+}
+
+#[tokio::test]
+async fn without_brokers_known_schemas_are_told_and_none_is_denied() {
+    let cluster = Cluster::start().await;
+    let (_registry, api) = cluster.registry().await;
+    api.register(7).await;
+    cluster.broker.shutdown().await.unwrap();
+    let unknown = api.send("GET /schemas/ids/2", String::new());
+    let (_, id, (status, _)) = tokio::join!(api.assert_has(1, 7), api.register(7), unknown);
+    assert_eq!((id, status), (1, 500));
+}
+
+#[tokio::test]
+async fn a_topic_that_is_made_anew_ends_all_changes() {
+    let cluster = Cluster::start().await;
+    let (_registry, api) = cluster.registry().await;
+    api.register(7).await;
+    client(&cluster).admin().delete_topics(&["_schemas".to_owned()]).await.unwrap();
+    create(&cluster, "_schemas", 1, "compact").await;
+    let body = json!({ "schema": numbered(8) }).to_string();
+    assert_eq!(api.send("POST /subjects/s8/versions", body).await.0, 500);
+    assert_eq!(api.send("GET /livez", String::new()).await.0, 503);
+    api.assert_has(1, 7).await;
+}

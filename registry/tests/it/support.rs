@@ -1,0 +1,91 @@
+//! A broker and registries in this process, and what the tests ask of them.
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::time::Duration;
+
+use broker::{Broker, BrokerConfig, BrokerHandle};
+use registry::{Registry, RegistryConfig, RegistryHandle};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+/// How long anything may take before a test gives up.
+const PATIENCE: Duration = Duration::from_secs(60);
+
+pub(crate) struct Cluster {
+    pub(crate) broker: BrokerHandle,
+    _dir: TempDir,
+}
+
+impl Cluster {
+    pub(crate) async fn start() -> Cluster {
+        // `RUST_LOG=registry=debug` shows what a test's registries do.
+        let filter = tracing_subscriber::EnvFilter::from_default_env();
+        let _ = tracing_subscriber::fmt().with_env_filter(filter).with_test_writer().try_init();
+        let dir = TempDir::new().unwrap();
+        let mut config = BrokerConfig::local(dir.path().join("data"))
+            .with("group.initial.rebalance.delay.ms", "0")
+            .with("offsets.topic.num.partitions", "1")
+            .with("transaction.state.log.num.partitions", "1");
+        config.listen = (Ipv4Addr::LOCALHOST, 0).into();
+        Cluster { broker: Broker::start(config).await.unwrap(), _dir: dir }
+    }
+
+    pub(crate) fn config(&self) -> RegistryConfig {
+        let mut config = RegistryConfig::new(&self.broker.addr().to_string());
+        config.listen.set_port(0);
+        config
+    }
+
+    pub(crate) async fn registry(&self) -> (RegistryHandle, Api) {
+        start(self.config()).await
+    }
+}
+
+/// Returns when the instance knows who leads.
+pub(crate) async fn start(config: RegistryConfig) -> (RegistryHandle, Api) {
+    let registry = Registry::start(config).await.unwrap();
+    let api = Api::new(registry.addr());
+    api.until_metric("has_leader 1").await;
+    (registry, api)
+}
+
+#[derive(Clone)]
+pub(crate) struct Api {
+    pub(crate) url: String,
+    pub(crate) http: reqwest::Client,
+}
+
+impl Api {
+    fn new(addr: SocketAddr) -> Api {
+        Api {
+            url: format!("http://{addr}"),
+            http: reqwest::Client::builder().no_proxy().build().unwrap(),
+        }
+    }
+
+    /// Sends `METHOD /path`. The answer is the status and the body, as a string if it is not JSON.
+    pub(crate) async fn send(&self, request: &str, body: String) -> (u16, Value) {
+        let (method, path) = request.split_once(' ').unwrap();
+        let request = self.http.request(method.parse().unwrap(), format!("{}{path}", self.url));
+        let response = request.body(body).send().await.unwrap();
+        let (status, text) = (response.status().as_u16(), response.text().await.unwrap());
+        (status, serde_json::from_str(&text).unwrap_or(text.into()))
+    }
+
+    /// The body of an answer that must be a success.
+    pub(crate) async fn ok(&self, request: &str, body: Value) -> Value {
+        let (status, answer) = self.send(request, body.to_string()).await;
+        assert_eq!(status, 200, "{request}: {answer}");
+        answer
+    }
+
+    pub(crate) async fn until_metric(&self, line: &str) {
+        let wanted = format!("\nschema_registry_{line}\n");
+        let wait = async {
+            while !self.ok("GET /metrics", json!(null)).await.as_str().unwrap().contains(&wanted) {
+                tokio::time::sleep(Duration::from_millis(20)).await;
+            }
+        };
+        tokio::time::timeout(PATIENCE, wait).await.expect(line);
+    }
+}

@@ -1,0 +1,34 @@
+//! The registry beside Confluent's Python client and Apache Avro's own checker.
+//!
+//! `LIBRDKAFKA_PYTHON` names a Python that has `confluent-kafka[avro,json,protobuf]` and `avro`.
+
+#[path = "../it/support.rs"]
+mod support;
+
+use support::Cluster;
+
+/// Runs a script of this folder against a new registry. The answer is what it prints.
+async fn python(script: &str) -> String {
+    let python = std::env::var("LIBRDKAFKA_PYTHON").expect(
+        "LIBRDKAFKA_PYTHON must name a Python with confluent-kafka[avro,json,protobuf] and avro",
+    );
+    let cluster = Cluster::start().await;
+    let (_registry, api) = cluster.registry().await;
+    let mut command = tokio::process::Command::new(python);
+    command.arg(format!("{}/tests/peers/{script}", env!("CARGO_MANIFEST_DIR"))).arg(&api.url);
+    let output = command.env("no_proxy", "127.0.0.1").kill_on_drop(true).output().await.unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap()
+}
+
+#[tokio::test]
+async fn confluents_serializers_and_deserializers_work_unchanged() {
+    assert_eq!(python("serializers.py").await, "avro\njson\nprotobuf\nadministration\n");
+}
+
+#[tokio::test]
+async fn verdicts_are_those_of_apache_avro() {
+    let said = python("avro_verdicts.py").await;
+    let counts: Vec<u32> = said.split_whitespace().map(|count| count.parse().unwrap()).collect();
+    assert!(counts.len() == 2 && counts.iter().all(|count| *count >= 200), "yes and no: {said}");
+}
