@@ -69,6 +69,8 @@ impl App {
 
     async fn forward(&self, input: &Input, url: &str) -> Answer {
         let path = input.uri.path_and_query().map_or("/", |path| path.as_str());
+        // The HTTP client would take a backslash for a slash.
+        let path = path.replace('\\', "%5C");
         let request = self
             .forwarder
             .request(input.method.clone(), format!("{url}{path}"))

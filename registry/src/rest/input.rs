@@ -67,6 +67,9 @@ impl Input {
             let why = format!("it has a control character, or more than {MAX_SUBJECT_BYTES} bytes");
             return Err(Refusal::InvalidSubject(why));
         }
+        if matches!(name, "." | "..") {
+            return Err(Refusal::InvalidSubject(format!("'{name}' means something else in a URL")));
+        }
         Ok((!name.is_empty()).then(|| name.to_owned()))
     }
 

@@ -89,10 +89,10 @@ impl State {
         if !details.is_empty() {
             return Err(Refusal::Incompatible { subject: subject.clone(), details });
         }
-        let in_subject = self.matches(subject, prepared).next().map(|deleted| deleted.id);
-        let id = in_subject
-            .filter(|id| self.by_id(*id) == Ok(&prepared.definition))
-            .or_else(|| self.ids.get(&prepared.definition)?.first().copied())
+        // In the topic of another registry an id may stand for two schemas, of which only one is told.
+        let mut known = self.ids.get(&prepared.definition).into_iter().flatten().copied();
+        let id = known
+            .find(|id| self.by_id(*id) == Ok(&prepared.definition))
             .or(self.max_id.checked_add(1))
             .ok_or_else(|| Refusal::NotPermitted("all ids are used up".to_owned()))?;
         Ok((id, version))

@@ -6,11 +6,12 @@ use std::time::Duration;
 use client::{
     AutoOffsetReset, Client, Consumer, ConsumerConfig, Isolation, OffsetSpec, TopicPartition,
 };
+use protocol::Uuid;
 use tokio::sync::{Notify, RwLock, watch};
 use tokio::time::timeout;
-use tokio_util::task::AbortOnDropHandle;
+use tokio_util::sync::CancellationToken;
 
-use super::tail::{Progress, Tail};
+use super::tail::Tail;
 use crate::error::Refusal;
 use crate::state::State;
 
@@ -26,14 +27,28 @@ pub(crate) struct Log {
     client: Client,
     partition: TopicPartition,
     state: Arc<RwLock<State>>,
-    progress: watch::Receiver<Progress>,
+    topic_id: Uuid,
+    /// The offset of the next record.
+    progress: watch::Receiver<i64>,
     nudge: Arc<Notify>,
-    _tail: AbortOnDropHandle<()>,
+    /// The topic is not read any more.
+    ended: CancellationToken,
+}
+
+impl Drop for Log {
+    fn drop(&mut self) {
+        self.ended.cancel();
+    }
 }
 
 impl Log {
     /// Returns when the topic is read to its end.
-    pub(super) async fn open(client: &Client, topic: &str, state: State) -> Result<Log, Refusal> {
+    pub(super) async fn open(
+        client: &Client,
+        topic: &str,
+        topic_id: Uuid,
+        state: State,
+    ) -> Result<Log, Refusal> {
         let partition = TopicPartition::new(topic.to_owned(), 0);
         let config = ConsumerConfig {
             auto_offset_reset: AutoOffsetReset::Earliest,
@@ -42,7 +57,7 @@ impl Log {
         };
         let consumer = Consumer::new(client, config);
         consumer.assign(vec![partition.clone()]);
-        let (sender, progress) = watch::channel(Progress::At(0));
+        let (sender, progress) = watch::channel(0);
         let (state, nudge) = (Arc::new(RwLock::new(state)), Arc::new(Notify::new()));
         let tail = Tail {
             consumer,
@@ -51,8 +66,14 @@ impl Log {
             progress: sender,
             nudge: Arc::clone(&nudge),
         };
-        let _tail = AbortOnDropHandle::new(tokio::spawn(tail.run()));
-        let log = Log { client: client.clone(), partition, state, progress, nudge, _tail };
+        let ended = CancellationToken::new();
+        let (run, ends) = (ended.clone().run_until_cancelled_owned(tail.run()), ended.clone());
+        tokio::spawn(async move {
+            let _also_after_a_panic = ends.drop_guard();
+            run.await
+        });
+        let log =
+            Log { client: client.clone(), partition, topic_id, state, progress, nudge, ended };
         loop {
             let before = *log.progress.borrow();
             match log.catch_up(STALL).await {
@@ -64,7 +85,7 @@ impl Log {
 
     /// Fails when only a restart helps.
     pub(crate) fn check(&self) -> Result<(), Refusal> {
-        if *self.progress.borrow() != Progress::Lost && self.progress.has_changed().is_ok() {
+        if !self.ended.is_cancelled() {
             return Ok(());
         }
         Err(Refusal::Store(format!(
@@ -73,18 +94,35 @@ impl Log {
         )))
     }
 
+    /// As [`Log::check`], after asking the brokers: the reader may not have noticed yet that the topic is another one.
+    pub(super) async fn check_topic(&self) -> Result<(), Refusal> {
+        let topic = &self.partition.topic;
+        let found = super::topic::find(&self.client.admin(), topic).await;
+        let failed = |error| Refusal::Store(format!("failed to find the topic {topic}: {error}"));
+        if found.map_err(failed)?.topic_id != self.topic_id {
+            self.ended.cancel();
+        }
+        self.check()
+    }
+
     /// Waits until the state has all that the topic has now.
     pub(super) async fn catch_up(&self, patience: Duration) -> Result<(), Refusal> {
         let topic = &self.partition.topic;
         let reach_end = async {
             self.check()?;
+            let read = *self.progress.borrow();
             let asked = [(self.partition.clone(), OffsetSpec::Latest)];
             for (_, end) in self.client.admin().list_offsets(&asked).await {
                 let failed =
                     |error| Refusal::Store(format!("failed to find the end of {topic}: {error}"));
                 let end = end.map_err(failed)?.offset;
+                if end < read {
+                    return Err(Refusal::Store(format!(
+                        "{topic} ends at offset {end}, and was read up to {read}"
+                    )));
+                }
                 let mut progress = self.progress.clone();
-                while matches!(*progress.borrow_and_update(), Progress::At(next) if next < end) {
+                while *progress.borrow_and_update() < end {
                     self.check()?;
                     self.nudge.notify_one();
                     let _ = timeout(NUDGE, progress.changed()).await;

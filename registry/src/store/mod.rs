@@ -42,8 +42,8 @@ impl Store {
         url: Option<String>,
         state: State,
     ) -> Result<Arc<Store>, StartError> {
-        topic::ensure(&client.admin(), config).await?;
-        let log = Log::open(&client, &config.topic, state).await.map_err(|error| {
+        let topic_id = topic::ensure(&client.admin(), config).await?;
+        let log = Log::open(&client, &config.topic, topic_id, state).await.map_err(|error| {
             StartError::Topic { topic: config.topic.clone(), reason: error.to_string() }
         })?;
         let election = Election::join(&client, config, url);

@@ -11,25 +11,18 @@ use crate::state::{Record, State};
 
 const POLL: Duration = Duration::from_secs(1);
 
-/// How far the topic is read.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Progress {
-    /// The offset of the next record.
-    At(i64),
-    /// The topic no longer has what the state was made of.
-    Lost,
-}
-
 pub(super) struct Tail {
     pub(super) consumer: Consumer,
     pub(super) partition: TopicPartition,
     pub(super) state: Arc<RwLock<State>>,
-    pub(super) progress: watch::Sender<Progress>,
+    /// The offset of the next record.
+    pub(super) progress: watch::Sender<i64>,
     /// Ends a poll, so that the position is told.
     pub(super) nudge: Arc<Notify>,
 }
 
 impl Tail {
+    /// Returns when the topic no longer has what the state was made of.
     pub(super) async fn run(self) {
         let topic = &self.partition.topic;
         let (mut next, mut topic_id, mut failing) = (0, None, false);
@@ -60,12 +53,11 @@ impl Tail {
             if is_lost {
                 // Going on would give out again the ids that the lost records had.
                 tracing::error!(%topic, "the topic was deleted or has lost records; no change is taken any more");
-                self.progress.send_replace(Progress::Lost);
                 return;
             }
             self.apply(records).await;
             if std::mem::replace(&mut next, position) != position {
-                self.progress.send_replace(Progress::At(position));
+                self.progress.send_replace(position);
             }
         }
     }

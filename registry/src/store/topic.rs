@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use client::{Admin, ClientError, NewTopic};
-use protocol::ErrorCode;
+use client::{Admin, ClientError, NewTopic, TopicDescription};
+use protocol::{ErrorCode, Uuid};
 
 use crate::{RegistryConfig, StartError};
 
@@ -12,26 +12,29 @@ const DEFAULT_REPLICAS: usize = 3;
 const ATTEMPTS: usize = 300;
 const PAUSE: Duration = Duration::from_millis(100);
 
-pub(super) async fn ensure(admin: &Admin, config: &RegistryConfig) -> Result<(), StartError> {
+/// The answer is the topic's id.
+pub(super) async fn ensure(admin: &Admin, config: &RegistryConfig) -> Result<Uuid, StartError> {
     let topic = config.topic.clone();
     let reason = match describe_or_create(admin, config).await {
         Err(source) => return Err(StartError::Client { topic, source }),
-        Ok((1, policy)) if policy.split(',').all(|word| word.trim() == "compact") => return Ok(()),
-        Ok((1, policy)) => format!(
+        Ok((id, 1, policy)) if policy.split(',').all(|word| word.trim() == "compact") => {
+            return Ok(id);
+        }
+        Ok((_, 1, policy)) => format!(
             "it has cleanup.policy={policy}, so retention would delete them; set cleanup.policy=compact"
         ),
-        Ok((partitions, _)) => {
+        Ok((_, partitions, _)) => {
             format!("it has {partitions} partitions, and only one gives its records an order")
         }
     };
     Err(StartError::Topic { topic, reason })
 }
 
-/// The number of partitions and the cleanup policy.
+/// The id, the number of partitions and the cleanup policy.
 async fn describe_or_create(
     admin: &Admin,
     config: &RegistryConfig,
-) -> Result<(usize, String), ClientError> {
+) -> Result<(Uuid, usize, String), ClientError> {
     let mut described = describe(admin, &config.topic).await;
     if is(&described, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) {
         let created = create(admin, config).await;
@@ -69,15 +72,23 @@ async fn create(admin: &Admin, config: &RegistryConfig) -> Result<(), ClientErro
     Ok(created.into_iter().try_for_each(|(_, result)| result)?)
 }
 
-async fn describe(admin: &Admin, topic: &str) -> Result<(usize, String), ClientError> {
-    let names = [topic.to_owned()];
-    let missing = || ClientError::Incomplete("the topic");
-    let description = admin.describe_topics(&names).await?.pop().ok_or_else(missing)?;
-    if let Some(error) = description.error {
-        return Err(error.into());
-    }
+fn missing() -> ClientError {
+    ClientError::Incomplete("the topic")
+}
+
+pub(super) async fn find(admin: &Admin, topic: &str) -> Result<TopicDescription, ClientError> {
+    let mut found = admin.describe_topics(&[topic.to_owned()]).await?.pop().ok_or_else(missing)?;
+    found.error.take().map_or(Ok(found), |error| Err(error.into()))
+}
+
+async fn describe(admin: &Admin, topic: &str) -> Result<(Uuid, usize, String), ClientError> {
+    let (description, names) = (find(admin, topic).await?, [topic.to_owned()]);
     let (_, configs) = admin.describe_topic_configs(&names).await?.pop().ok_or_else(missing)?;
     let policy = configs?.into_iter().find(|config| config.name == "cleanup.policy");
     let policy = policy.and_then(|policy| policy.value);
-    Ok((description.partitions.len(), policy.ok_or(ClientError::Incomplete("cleanup.policy"))?))
+    Ok((
+        description.topic_id,
+        description.partitions.len(),
+        policy.ok_or(ClientError::Incomplete("cleanup.policy"))?,
+    ))
 }

@@ -17,6 +17,8 @@ use crate::state::{Decision, Record, State};
 /// Longest wait for each step of a change.
 const TIMEOUT_MS: u32 = 20_000;
 const TIMEOUT: Duration = Duration::from_millis(TIMEOUT_MS as u64);
+/// A reader that takes longer may be held up by a transaction that an earlier leader left open, which a new producer ends.
+const HELD_UP: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub(super) struct Writer {
@@ -41,16 +43,22 @@ impl Writer {
         election: &Election,
         decide: impl FnOnce(&State) -> Result<Decision<T>, Refusal> + Send + 'static,
     ) -> Result<T, Refusal> {
-        log.check()?;
+        log.check_topic().await?;
         let term = election.term();
         let term =
             term.ok_or_else(|| Refusal::NoLeader("this instance does not lead".to_owned()))?;
+        // The topic is read after the producer has begun: from then on nobody else can add to it without shutting that out.
         let producer = match self.producer.take() {
-            Some((producer, began)) if began == term => producer,
-            _ => self.begin().await.map_err(|error| self.unwritten(error, election))?,
+            Some((producer, began)) if began == term && log.catch_up(HELD_UP).await.is_ok() => {
+                producer
+            }
+            _ => {
+                let producer =
+                    self.begin().await.map_err(|error| self.unwritten(error, election))?;
+                log.catch_up(TIMEOUT).await?;
+                producer
+            }
         };
-        // After the producer has begun: nobody else can add to the topic without shutting it out.
-        log.catch_up(TIMEOUT).await?;
         let decision = log.ask(decide).await;
         if let Ok(Decision { records, .. }) = &decision
             && !records.is_empty()

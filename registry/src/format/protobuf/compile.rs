@@ -18,7 +18,7 @@ const NAME: &str = "default";
 const MAX_NESTING: usize = 32;
 
 /// Imports that serializers use without registering them, beside `google/protobuf/`.
-const BUILT_IN: [(&str, &str); 2] = [
+const BUILT_IN: [(&str, &str); 4] = [
     (
         "confluent/meta.proto",
         r#"syntax = "proto3"; package confluent; import "google/protobuf/descriptor.proto";
@@ -33,6 +33,16 @@ const BUILT_IN: [(&str, &str); 2] = [
         "confluent/type/decimal.proto",
         r#"syntax = "proto3"; package confluent.type;
         message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }"#,
+    ),
+    (
+        "google/type/date.proto",
+        r#"syntax = "proto3"; package google.type;
+        message Date { int32 year = 1; int32 month = 2; int32 day = 3; }"#,
+    ),
+    (
+        "google/type/timeofday.proto",
+        r#"syntax = "proto3"; package google.type;
+        message TimeOfDay { int32 hours = 1; int32 minutes = 2; int32 seconds = 3; int32 nanos = 4; }"#,
     ),
 ];
 

@@ -19,6 +19,7 @@ fn reads(syntax: u8, reader: &str, writer: &str) -> Vec<String> {
 const PROTO3: &str = r#"
     syntax = "proto3"; package shop.v1; // a comment {
     import "google/protobuf/timestamp.proto"; import "confluent/meta.proto";
+    import "confluent/type/decimal.proto"; import public "google/type/date.proto"; import "google/type/timeofday.proto";
     option java_package = "a\"b"; option optimize_for = SPEED;
     enum Kind { option allow_alias = true; NONE = 0; B = 2; A = 1; ALSO_A = 1 [deprecated = true]; reserved 7 to max; }
     message Order {
