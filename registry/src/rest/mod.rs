@@ -1,5 +1,6 @@
 //! The REST API.
 
+mod body;
 mod forward;
 mod health;
 mod input;

@@ -50,7 +50,7 @@ impl State {
                 }
             }
             Key::ClearSubject { subject } if record.value.is_some() => {
-                self.clear(subject.as_deref())
+                self.clear(subject.as_deref());
             }
             Key::RetiredId { id } => {
                 if let Some(RetiredIdValue { fingerprint }) = value(record)? {

@@ -11,10 +11,10 @@ use client::{
 };
 use parking_lot::Mutex;
 use protocol::Str;
-use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::sync::watch;
 
+use super::ballot::{Elected, Introduction, elect};
 use crate::RegistryConfig;
 
 /// The shortest session that brokers allow by default: after a leader was killed, changes wait for so long.
@@ -32,23 +32,6 @@ pub(crate) enum Leader {
     Other(Option<String>),
     /// With the reason.
     Unknown(String),
-}
-
-/// What each member says when it joins.
-#[derive(Debug, Serialize, Deserialize)]
-struct Introduction {
-    url: Option<String>,
-    /// Registries with different topics may have left the group's name as it was. Each gets a leader.
-    topic: String,
-    /// The last generation in which it led.
-    led_in: Option<i32>,
-}
-
-/// What each member is told.
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
-struct Elected {
-    member_id: String,
-    url: Option<String>,
 }
 
 #[derive(Debug)]
@@ -192,36 +175,5 @@ impl GroupProtocol for Voter {
         self.tell(Leader::Unknown(format!(
             "{error}; stop other kinds of registries in this group"
         )));
-    }
-}
-
-/// Whoever led last goes on, if others can reach it.
-fn elect(members: &[(&str, Introduction)], topic: &str) -> Option<Elected> {
-    let candidates = members.iter().filter(|(_, said)| said.topic == topic);
-    let (id, said) = candidates.max_by_key(|(id, said)| (said.url.is_some(), said.led_in, *id))?;
-    Some(Elected { member_id: (*id).to_owned(), url: said.url.clone() })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn each_topic_is_led_by_the_reachable_member_that_led_last() {
-        let member = |id, topic: &str, reachable: bool, led_in| {
-            let url = reachable.then(|| format!("http://{id}"));
-            (id, Introduction { url, topic: topic.to_owned(), led_in })
-        };
-        let members = [
-            member("a", "one", true, Some(7)),
-            member("b", "one", true, Some(3)),
-            member("c", "one", true, None),
-            member("d", "two", true, None),
-            member("e", "two", false, Some(9)),
-        ];
-        let leader = |topic| elect(&members, topic).map(|elected| elected.member_id);
-        assert_eq!(leader("one").as_deref(), Some("a"));
-        assert_eq!(leader("two").as_deref(), Some("d"));
-        assert_eq!(leader("three"), None);
     }
 }

@@ -1,5 +1,6 @@
 //! The state in a topic: every instance reads it (`log`), and the one that the group names (`election`) writes it (`writer`).
 
+mod ballot;
 mod election;
 mod log;
 mod tail;

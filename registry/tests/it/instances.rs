@@ -6,7 +6,7 @@ use serde_json::json;
 use tokio::task::JoinSet;
 
 use crate::schemas::numbered;
-use crate::support::{Api, Cluster, start};
+use crate::support::{Cluster, start};
 
 #[tokio::test]
 async fn a_follower_forwards_and_each_reads_at_once_what_the_other_registered() {
@@ -61,18 +61,6 @@ async fn a_paused_leader_is_replaced_and_does_not_write_over_the_new_one() {
     apart.shutdown_background();
 }
 
-/// Tries as a client does when the outcome is unknown.
-async fn register_until_answered(api: Api, number: u32) -> (u64, u32) {
-    let (request, body) =
-        (format!("POST /subjects/s{number}/versions"), json!({ "schema": numbered(number) }));
-    for _ in 0..50 {
-        if let (200, answer) = api.send(&request, body.to_string()).await {
-            return (answer["id"].as_u64().unwrap(), number);
-        }
-    }
-    panic!("{request} fails again and again");
-}
-
 #[tokio::test]
 async fn two_instances_that_both_lead_give_no_id_twice() {
     let cluster = Cluster::start().await;
@@ -81,7 +69,8 @@ async fn two_instances_that_both_lead_give_no_id_twice() {
     let instances = [cluster.registry().await, start(config).await];
     let mut requests = JoinSet::new();
     for number in 0..16 {
-        requests.spawn(register_until_answered(instances[number as usize % 2].1.clone(), number));
+        let api = instances[number as usize % 2].1.clone();
+        requests.spawn(async move { (api.register_until_answered(number).await, number) });
     }
     let answers = requests.join_all().await;
     assert_eq!(answers.iter().map(|(id, _)| *id).collect::<BTreeSet<_>>(), (1..=16).collect());

@@ -19,6 +19,18 @@ impl Api {
         self.ok(&request, json!({ "schema": numbered(number) })).await["id"].as_u64().unwrap()
     }
 
+    /// Tries again, as a client does when the outcome is unknown.
+    pub(crate) async fn register_until_answered(&self, number: u32) -> u64 {
+        let request = format!("POST /subjects/s{number}/versions");
+        let body = json!({ "schema": numbered(number) }).to_string();
+        for _ in 0..50 {
+            if let (200, answer) = self.send(&request, body.clone()).await {
+                return answer["id"].as_u64().unwrap();
+            }
+        }
+        panic!("{request} fails again and again");
+    }
+
     pub(crate) async fn assert_has(&self, id: u64, number: u32) {
         assert_eq!(self.get(&format!("/schemas/ids/{id}")).await["schema"], numbered(number));
     }

@@ -94,14 +94,18 @@ async fn a_leader_that_was_fenced_in_the_middle_of_a_write_has_written_nothing()
 }
 
 #[tokio::test]
-async fn without_brokers_known_schemas_are_told_and_none_is_denied() {
+async fn without_brokers_known_schemas_are_told_none_is_denied_and_changes_go_on_afterwards() {
     let cluster = Cluster::start().await;
     let (_registry, api) = cluster.registry().await;
     api.register(7).await;
+    let listen = cluster.broker.addr();
     cluster.broker.shutdown().await.unwrap();
     let unknown = api.send("GET /schemas/ids/2", String::new());
     let (_, id, (status, _)) = tokio::join!(api.assert_has(1, 7), api.register(7), unknown);
     assert_eq!((id, status), (1, 500));
+
+    let _cluster = Cluster::start_at(cluster.dir, listen).await;
+    assert_eq!(api.register_until_answered(8).await, 2);
 }
 
 #[tokio::test]

@@ -13,7 +13,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 
 pub(crate) struct Cluster {
     pub(crate) broker: BrokerHandle,
-    _dir: TempDir,
+    pub(crate) dir: TempDir,
 }
 
 impl Cluster {
@@ -21,13 +21,16 @@ impl Cluster {
         // `RUST_LOG=registry=debug` shows what a test's registries do.
         let filter = tracing_subscriber::EnvFilter::from_default_env();
         let _ = tracing_subscriber::fmt().with_env_filter(filter).with_test_writer().try_init();
-        let dir = TempDir::new().unwrap();
+        Cluster::start_at(TempDir::new().unwrap(), (Ipv4Addr::LOCALHOST, 0).into()).await
+    }
+
+    pub(crate) async fn start_at(dir: TempDir, listen: SocketAddr) -> Cluster {
         let mut config = BrokerConfig::local(dir.path().join("data"))
             .with("group.initial.rebalance.delay.ms", "0")
             .with("offsets.topic.num.partitions", "1")
             .with("transaction.state.log.num.partitions", "1");
-        config.listen = (Ipv4Addr::LOCALHOST, 0).into();
-        Cluster { broker: Broker::start(config).await.unwrap(), _dir: dir }
+        config.listen = listen;
+        Cluster { broker: Broker::start(config).await.unwrap(), dir }
     }
 
     pub(crate) fn config(&self) -> RegistryConfig {

@@ -91,10 +91,10 @@ fn fields(walk: &mut Walk, reader: &FieldDescriptor, writer: &FieldDescriptor) {
             messages(walk, to, from);
         }
         (Kind::Message(_), Kind::Message(_)) => {
-            walk.report("FIELD_NAMED_TYPE_CHANGED", path, changed())
+            walk.report("FIELD_NAMED_TYPE_CHANGED", path, changed());
         }
         (Kind::Message(_), _) | (_, Kind::Message(_)) => {
-            walk.report("FIELD_KIND_CHANGED", path, changed())
+            walk.report("FIELD_KIND_CHANGED", path, changed());
         }
         _ if encoding(&kind) != encoding(&written) => {
             walk.report("FIELD_SCALAR_KIND_CHANGED", path, changed());

@@ -1,0 +1,51 @@
+//! What the members of the group tell each other, and who is elected by it.
+
+use serde::{Deserialize, Serialize};
+
+/// What each member says when it joins.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Introduction {
+    pub(super) url: Option<String>,
+    /// Registries with different topics may have left the group's name as it was. Each gets a leader.
+    pub(super) topic: String,
+    /// The last generation in which it led.
+    pub(super) led_in: Option<i32>,
+}
+
+/// What each member is told.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct Elected {
+    pub(super) member_id: String,
+    pub(super) url: Option<String>,
+}
+
+/// Whoever led last goes on, if others can reach it.
+pub(super) fn elect(members: &[(&str, Introduction)], topic: &str) -> Option<Elected> {
+    let candidates = members.iter().filter(|(_, said)| said.topic == topic);
+    let (id, said) = candidates.max_by_key(|(id, said)| (said.url.is_some(), said.led_in, *id))?;
+    Some(Elected { member_id: (*id).to_owned(), url: said.url.clone() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_topic_is_led_by_the_reachable_member_that_led_last() {
+        let member = |id, topic: &str, reachable: bool, led_in| {
+            let url = reachable.then(|| format!("http://{id}"));
+            (id, Introduction { url, topic: topic.to_owned(), led_in })
+        };
+        let members = [
+            member("a", "one", true, Some(7)),
+            member("b", "one", true, Some(3)),
+            member("c", "one", true, None),
+            member("d", "two", true, None),
+            member("e", "two", false, Some(9)),
+        ];
+        let leader = |topic| elect(&members, topic).map(|elected| elected.member_id);
+        assert_eq!(leader("one").as_deref(), Some("a"));
+        assert_eq!(leader("two").as_deref(), Some("d"));
+        assert_eq!(leader("three"), None);
+    }
+}
