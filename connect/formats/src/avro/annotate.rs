@@ -1,0 +1,131 @@
+//! From the attributes of an Avro type to the name, version, parameters and default of Connect's schema.
+
+use bytes::Bytes;
+use connect_api::{SchemaBuilder, Type, logical};
+use serde_json::Value as Json;
+
+use super::binary::Input;
+use super::decode::{Reading, Step};
+use super::interpret::Interpreter;
+use super::types::{Field, Id, Kind, Node};
+use super::{defaults, names};
+use crate::format::FormatError;
+use crate::model;
+
+/// What the place where a type is used adds to it.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Place<'a> {
+    pub(super) optional: bool,
+    pub(super) field: Option<&'a Field>,
+    pub(super) default: Option<&'a Json>,
+    pub(super) version: Option<i32>,
+}
+
+impl Interpreter<'_> {
+    pub(super) fn annotate(
+        &mut self,
+        id: Id,
+        place: Place<'_>,
+        mut builder: SchemaBuilder,
+        step: Step,
+    ) -> Result<Reading, FormatError> {
+        let node = &self.types[id];
+        let logical = logical_name(node);
+        let name = logical.or(node.text("connect.name")).or(node.name.as_deref());
+        if let Some(name) = name.filter(|name| !name.starts_with(names::UNNAMED)) {
+            builder = builder.name(name);
+        }
+        let version = model::int(&node.attributes, "connect.version");
+        if let Some(version) = version.or(logical.map(|_| 1)).or(place.version) {
+            builder = builder.version(version);
+        }
+        if self.avro.meta_data {
+            builder = meta_data(node, place, builder);
+        }
+        builder = parameters(node, logical, builder);
+        if place.optional {
+            builder = builder.optional();
+        }
+        let Some(default) = place.default.or(node.attributes.get("connect.default")) else {
+            return Ok(Reading { schema: builder.build(), step });
+        };
+        // A default that is no value of its type is left out, as Avro's own readers leave it out.
+        let mut reading = Reading { schema: builder.clone().build(), step };
+        let bytes = defaults::to_bytes(self.types, id, default, &mut self.visited).map(Bytes::from);
+        let value = bytes.and_then(|bytes| reading.read(&mut Input::new(&bytes)));
+        if let Some(value) = value.ok().filter(|value| !value.is_null()) {
+            reading.schema = builder.default_value(value).build();
+        }
+        Ok(reading)
+    }
+}
+
+fn logical_name(node: &Node) -> Option<&'static str> {
+    let physical = match node.kind {
+        Kind::Int => Type::Int32,
+        Kind::Long => Type::Int64,
+        Kind::Bytes | Kind::Fixed(_) => Type::Bytes,
+        _ => return None,
+    };
+    let stated = node.text("logicalType")?;
+    let mut known = names::LOGICAL_TYPES.into_iter();
+    Some(known.find(|(_, type_, avro)| *type_ == physical && avro.eq_ignore_ascii_case(stated))?.0)
+}
+
+/// What `connect.meta.data` switches on.
+fn meta_data(node: &Node, place: Place<'_>, mut builder: SchemaBuilder) -> SchemaBuilder {
+    let mut texts = Vec::new();
+    match &node.kind {
+        Kind::Record(fields) => {
+            texts.push((names::RECORD_DOC.to_owned(), node.text("doc")));
+            texts.extend(fields.iter().map(|field| {
+                let doc = field.attributes.get("doc").and_then(Json::as_str);
+                (format!("{}{}", names::FIELD_DOC, field.name), doc)
+            }));
+        }
+        Kind::Enum(_) => {
+            let name = names::split(node.label()).1;
+            texts.push((format!("{}{name}", names::ENUM_DOC), node.text("doc")));
+            texts.push((format!("{}{name}", names::ENUM_DEFAULT), node.text("default")));
+        }
+        _ => {}
+    }
+    if place.default.is_some() && !node.attributes.contains_key("connect.default") {
+        texts.push((names::FIELD_DEFAULT.to_owned(), Some("true")));
+    }
+    for (name, text) in texts.into_iter().filter_map(|(name, text)| Some((name, text?))) {
+        builder = builder.parameter(name, text);
+    }
+    let holders = [&node.attributes].into_iter().chain(place.field.map(|field| &field.attributes));
+    for (name, value) in holders.flat_map(model::stated_parameters) {
+        builder = builder.parameter(name, value);
+    }
+    match node.text("connect.doc") {
+        Some(doc) => builder.doc(doc),
+        None => builder,
+    }
+}
+
+/// The parameters that follow from the type itself.
+fn parameters(node: &Node, logical: Option<&str>, mut builder: SchemaBuilder) -> SchemaBuilder {
+    if logical == Some(logical::DECIMAL) {
+        let scale = model::int(&node.attributes, "scale").unwrap_or(0);
+        builder = builder.parameter(logical::SCALE, scale.to_string());
+        let precision = model::int(&node.attributes, "precision");
+        if let Some(precision) = precision.filter(|digits| *digits != names::DEFAULT_PRECISION) {
+            builder = builder.parameter(names::PRECISION, precision.to_string());
+        }
+    }
+    match &node.kind {
+        Kind::Fixed(size) => builder = builder.parameter(names::FIXED_SIZE, size.to_string()),
+        Kind::Enum(symbols) => {
+            builder = builder.parameter(names::ENUM, node.label());
+            for symbol in symbols {
+                builder = builder.parameter(format!("{}.{symbol}", names::ENUM), symbol);
+            }
+        }
+        _ => {}
+    }
+    let own = node.attributes.iter().filter(|(name, _)| name.starts_with("avro"));
+    own.fold(builder, |builder, (name, value)| builder.parameter(name, model::text_of(value)))
+}

@@ -1,0 +1,70 @@
+//! The attributes of an Avro type that keep what Connect's schema says beside its shape.
+//!
+//! They come in the order of Confluent's converter, because registries compare schemas as text.
+
+use connect_api::{Schema, Type, logical};
+use serde_json::{Map, Value as Json, json};
+
+use super::{Avro, defaults, names};
+use crate::format::FormatError;
+
+/// The most bytes of a fixed that is written. A decimal is padded to that length.
+pub(super) const MAX_FIXED_BYTES: usize = 1 << 20;
+
+pub(super) fn attributes(avro: &Avro, schema: &Schema) -> Result<Map<String, Json>, FormatError> {
+    let logical = names::logical_type(schema);
+    let mut all = Vec::new();
+    if logical == Some("decimal") {
+        let no_scale = || FormatError::schema("a decimal needs the parameter \"scale\"");
+        let scale = number::<i32>(schema, logical::SCALE)?.ok_or_else(no_scale)?;
+        let precision = number(schema, names::PRECISION)?.unwrap_or(names::DEFAULT_PRECISION);
+        all.extend([("scale", json!(scale)), ("precision", json!(precision))]);
+    }
+    if avro.meta_data {
+        let of_field = schema.parameters().contains_key(names::FIELD_DEFAULT);
+        let narrow = matches!(schema.type_(), Type::Int8 | Type::Int16);
+        all.extend([
+            ("connect.doc", json!(schema.doc())),
+            ("connect.version", json!(schema.version())),
+            ("connect.parameters", parameters(schema)),
+            ("connect.default", json!(defaults::to_json(avro, schema).filter(|_| !of_field))),
+            ("connect.name", json!(schema.name())),
+            ("connect.type", json!(narrow.then(|| schema.type_().name()))),
+        ]);
+    }
+    all.push(("logicalType", json!(logical)));
+    let own = schema.parameters().iter().filter(|(name, _)| name.starts_with("avro"));
+    all.extend(own.map(|(name, value)| (name.as_str(), json!(value))));
+    Ok(object(all))
+}
+
+/// The value of `connect.parameters`; null if there are none.
+pub(super) fn parameters(schema: &Schema) -> Json {
+    let mut all: Vec<_> = schema.parameters().iter().collect();
+    all.retain(|(name, _)| *name != names::FIELD_DEFAULT);
+    // Java keeps the order in which they were added, and a decimal begins with its scale.
+    all.sort_by_key(|(name, _)| *name != logical::SCALE);
+    if all.is_empty() {
+        return Json::Null;
+    }
+    all.into_iter().map(|(name, value)| (name.as_str(), value.as_str())).collect()
+}
+
+/// The size of bytes that are written as a fixed.
+pub(super) fn fixed_size(schema: &Schema) -> Result<Option<usize>, FormatError> {
+    if schema.type_() != Type::Bytes || schema.name().is_none() {
+        return Ok(None);
+    }
+    number(schema, names::FIXED_SIZE)
+}
+
+/// An object of the members that are not null.
+pub(super) fn object<'a>(members: impl IntoIterator<Item = (&'a str, Json)>) -> Map<String, Json> {
+    let present = members.into_iter().filter(|(_, value)| !value.is_null());
+    present.map(|(name, value)| (name.to_owned(), value)).collect()
+}
+
+fn number<T: std::str::FromStr>(schema: &Schema, name: &str) -> Result<Option<T>, FormatError> {
+    let parsed = schema.parameters().get(name).map(|text| text.trim().parse()).transpose();
+    parsed.map_err(|_| FormatError::schema(format!("the parameter \"{name}\" must be a number")))
+}

@@ -1,0 +1,149 @@
+//! The primitives of Avro's binary encoding.
+
+use bytes::Bytes;
+use connect_api::Value;
+use protocol::Str;
+
+use crate::format::FormatError;
+use crate::limits::Allowance;
+
+/// The most items that room is made for before they were read.
+const MAX_RESERVED_ITEMS: usize = 1024;
+
+pub(super) fn put_long(out: &mut Vec<u8>, number: i64) {
+    let mut rest = ((number << 1) ^ (number >> 63)).cast_unsigned();
+    while rest >= 0x80 {
+        out.push(rest as u8 | 0x80);
+        rest >>= 7;
+    }
+    out.push(rest as u8);
+}
+
+/// A length, a count or an index.
+pub(super) fn put_size(out: &mut Vec<u8>, size: usize) {
+    put_long(out, size as i64);
+}
+
+pub(super) fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
+    put_size(out, bytes.len());
+    out.extend_from_slice(bytes);
+}
+
+/// The items of an array or a map, in one block.
+pub(super) fn put_items<T>(
+    out: &mut Vec<u8>,
+    items: impl IntoIterator<Item = T, IntoIter: ExactSizeIterator>,
+    mut put: impl FnMut(T, &mut Vec<u8>) -> Result<(), FormatError>,
+) -> Result<(), FormatError> {
+    let mut items = items.into_iter();
+    if items.len() > 0 {
+        put_size(out, items.len());
+    }
+    items.try_for_each(|item| put(item, out))?;
+    out.push(0);
+    Ok(())
+}
+
+/// A payload that is being read.
+pub(super) struct Input<'a> {
+    whole: &'a Bytes,
+    rest: &'a [u8],
+    pub(super) allowance: Allowance,
+}
+
+impl<'a> Input<'a> {
+    pub(super) fn new(whole: &'a Bytes) -> Input<'a> {
+        Input { whole, rest: whole, allowance: Allowance::for_bytes(whole.len()) }
+    }
+
+    pub(super) fn long(&mut self) -> Result<i64, FormatError> {
+        let mut zigzag = 0u64;
+        for shift in (0..64).step_by(7) {
+            let [byte] = self.array()?;
+            if shift == 63 && byte > 1 {
+                break;
+            }
+            zigzag |= u64::from(byte & 0x7f) << shift;
+            if byte < 0x80 {
+                return Ok((zigzag >> 1).cast_signed() ^ -(zigzag & 1).cast_signed());
+            }
+        }
+        Err(FormatError::data("a number has more than 64 bits"))
+    }
+
+    pub(super) fn array<const N: usize>(&mut self) -> Result<[u8; N], FormatError> {
+        let (taken, rest) = self.rest.split_first_chunk().ok_or_else(ended)?;
+        self.rest = rest;
+        Ok(*taken)
+    }
+
+    pub(super) fn boolean(&mut self) -> Result<Value, FormatError> {
+        self.choose(&[false, true], |input| Ok(input.array::<1>()?[0].into()))
+            .map(|flag| Value::Boolean(*flag))
+    }
+
+    pub(super) fn fixed(&mut self, length: usize) -> Result<Bytes, FormatError> {
+        let (taken, rest) = self.rest.split_at_checked(length).ok_or_else(ended)?;
+        self.rest = rest;
+        Ok(self.whole.slice_ref(taken))
+    }
+
+    pub(super) fn bytes(&mut self) -> Result<Bytes, FormatError> {
+        let length = self.long()?.try_into();
+        self.fixed(length.map_err(|_| FormatError::data("a length is negative"))?)
+    }
+
+    pub(super) fn rest(&mut self) -> Bytes {
+        self.whole.slice_ref(std::mem::take(&mut self.rest))
+    }
+
+    pub(super) fn string(&mut self) -> Result<Value, FormatError> {
+        let text = Str::from_utf8(self.bytes()?);
+        text.map(Value::String).map_err(|_| FormatError::data("a string is not UTF-8"))
+    }
+
+    /// The branch of a union or the symbol of an enum.
+    pub(super) fn one_of<'b, T>(&mut self, choices: &'b [T]) -> Result<&'b T, FormatError> {
+        self.choose(choices, Input::long)
+    }
+
+    fn choose<'b, T>(
+        &mut self,
+        choices: &'b [T],
+        index: impl FnOnce(&mut Self) -> Result<i64, FormatError>,
+    ) -> Result<&'b T, FormatError> {
+        let chosen = usize::try_from(index(self)?).ok().and_then(|index| choices.get(index));
+        chosen.ok_or_else(|| {
+            FormatError::data(format!("the value is none of the {} possible", choices.len()))
+        })
+    }
+
+    /// The items of an array or a map.
+    pub(super) fn items<T>(
+        &mut self,
+        mut item: impl FnMut(&mut Self) -> Result<T, FormatError>,
+    ) -> Result<Vec<T>, FormatError> {
+        let mut items = Vec::new();
+        loop {
+            let count = self.long()?;
+            if count == 0 {
+                return Ok(items);
+            }
+            if count < 0 {
+                // The block's length in bytes, for readers that skip it.
+                self.long()?;
+            }
+            let count = count.unsigned_abs().try_into().unwrap_or(usize::MAX);
+            self.allowance.take(count)?;
+            items.reserve(count.min(MAX_RESERVED_ITEMS));
+            for _ in 0..count {
+                items.push(item(self)?);
+            }
+        }
+    }
+}
+
+#[cold]
+fn ended() -> FormatError {
+    FormatError::data("the bytes end before the value does")
+}

@@ -1,0 +1,169 @@
+//! From Connect's schema and the Avro schema that its values are written in, to the plan for writing them.
+
+use std::collections::HashMap;
+
+use connect_api::{Schema, Type};
+
+use super::binary::put_size;
+use super::encode::{Source, Step, Writing};
+use super::matching::{label, matching};
+use super::types::{Field, Id, Kind, Types};
+use super::{Avro, defaults, names};
+use crate::format::{Encoder, Fit, FormatError};
+use crate::limits::Visited;
+use crate::model;
+
+pub(super) fn bind(
+    avro: &Avro,
+    schema: &Schema,
+    types: &Types,
+    fit: Fit,
+) -> Result<Writing, FormatError> {
+    let mut walk = Binder { avro, types, fit, visited: Visited::default() };
+    // A null key or value has no payload, so the schema need not allow it.
+    let mut writing = walk.present(schema, None, types.root, 0)?;
+    if types[types.root].kind == Kind::Bytes && matches!(writing.step, Step::Sized) {
+        writing.step = Step::Rest;
+    }
+    Ok(writing)
+}
+
+struct Binder<'a> {
+    avro: &'a Avro,
+    types: &'a Types,
+    fit: Fit,
+    visited: Visited,
+}
+
+type Bound<T = Writing> = Result<T, FormatError>;
+
+impl Binder<'_> {
+    /// For a value that may be null.
+    fn any(&mut self, schema: &Schema, id: Id, in_field: bool, depth: usize) -> Bound {
+        let mut writing = self.present(schema, None, id, depth)?;
+        let replaced = !schema.is_optional() || (in_field && !self.avro.keep_nulls);
+        if let Some(default) = schema.default_value().filter(|_| replaced) {
+            let mut bytes = Vec::new();
+            if writing.encode(default, &mut bytes).is_ok() {
+                writing.null = Some(bytes);
+            }
+        }
+        if self.fit == Fit::Strict && schema.is_optional() && writing.null.is_none() {
+            return Err(FormatError::schema(
+                "it is optional, and the registered schema does not allow null; \
+                 change either, or set the converter's compatibility.strict key to false",
+            ));
+        }
+        Ok(writing)
+    }
+
+    /// `member` is the place and the name that the schema has in a union.
+    fn present(
+        &mut self,
+        schema: &Schema,
+        member: Option<(usize, &str)>,
+        id: Id,
+        depth: usize,
+    ) -> Bound {
+        self.visited.enter(depth)?;
+        let types = self.types;
+        let (branches, in_union) = match &types[id].kind {
+            Kind::Union(branches) => (branches.as_slice(), true),
+            _ => (std::slice::from_ref(&id), false),
+        };
+        let is_null = |branch: &Id| types[*branch].kind == Kind::Null;
+        let null = branches.iter().position(is_null).filter(|_| in_union).map(|branch| {
+            let mut bytes = Vec::new();
+            put_size(&mut bytes, branch);
+            bytes
+        });
+        if names::is_union(schema) {
+            return Ok(Writing { null, branch: None, step: self.union(schema, id, depth + 1)? });
+        }
+        let mut others = branches.iter().copied().enumerate().filter(|(_, id)| !is_null(id));
+        let chosen = if self.fit == Fit::Own {
+            others.nth(member.map_or(0, |(place, _)| place))
+        } else {
+            let name = member.map(|(_, name)| name);
+            let found =
+                others.filter_map(|(at, id)| Some((matching(schema, name, types, id)?, at, id)));
+            found.min().map(|(_, at, id)| (at, id))
+        };
+        let (branch, id) = chosen.ok_or_else(|| {
+            let theirs = types[id].text("logicalType").unwrap_or(types[id].label());
+            FormatError::schema(format!("{} cannot be written as its {theirs}", label(schema)))
+        })?;
+        let step = self.step(schema, id, depth + 1)?;
+        Ok(Writing { null, branch: in_union.then_some(branch), step })
+    }
+
+    fn union(&mut self, schema: &Schema, id: Id, depth: usize) -> Bound<Step> {
+        let mut members = Vec::new();
+        for (place, field) in schema.fields().iter().enumerate() {
+            let bound = self.present(&field.schema, Some((place, &field.name)), id, depth);
+            members.push(match bound.map_err(|error| error.in_field(&field.name)) {
+                Err(error) if self.fit == Fit::Lenient => Step::Refused(error).into(),
+                bound => bound?,
+            });
+        }
+        Ok(Step::Union(members))
+    }
+
+    fn step(&mut self, schema: &Schema, id: Id, depth: usize) -> Bound<Step> {
+        let types = self.types;
+        let mut part = |schema, id| self.any(schema, id, false, depth);
+        Ok(match &types[id].kind {
+            Kind::Boolean => Step::Boolean,
+            Kind::Int | Kind::Long => Step::Integer,
+            Kind::Float => Step::Float,
+            Kind::Double => Step::Double,
+            Kind::String | Kind::Bytes => Step::Sized,
+            Kind::Fixed(size) => {
+                Step::Fixed { size: *size, decimal: names::logical_type(schema).is_some() }
+            }
+            Kind::Enum(symbols) => Step::Enum(symbols.iter().cloned().zip(0..).collect()),
+            Kind::Array(item) => match types.map_entry(*item) {
+                Some((key, value)) if schema.type_() == Type::Map => Step::Map(Box::new((
+                    part(model::keys(schema)?, key)?,
+                    part(model::items(schema)?, value)?,
+                ))),
+                _ => Step::Array(Box::new(part(model::items(schema)?, *item)?)),
+            },
+            Kind::Map(value) => {
+                Step::Map(Box::new((Step::Sized.into(), part(model::items(schema)?, *value)?)))
+            }
+            Kind::Record(fields) => self.record(schema, fields, depth)?,
+            Kind::Null | Kind::Union(_) => {
+                return Err(FormatError::schema("Avro does not allow a union in a union"));
+            }
+        })
+    }
+
+    /// Matches fields by name or alias, as Avro's readers do.
+    fn record(&mut self, schema: &Schema, fields: &[Field], depth: usize) -> Bound<Step> {
+        let name =
+            |own: &str| if self.avro.scrub_names { names::scrub(own) } else { own.to_owned() };
+        let ours: HashMap<_, _> = schema.fields().iter().map(|f| name(&f.name)).zip(0..).collect();
+        let sources = fields.iter().map(|field| {
+            let aliases = field.attributes.get("aliases").and_then(|aliases| aliases.as_array());
+            let aliases = aliases.into_iter().flatten().filter_map(|alias| alias.as_str());
+            let index = [&*field.name].into_iter().chain(aliases).find_map(|name| ours.get(name));
+            let source = match (index.copied(), field.attributes.get("default")) {
+                (Some(index), _) => {
+                    let own: &connect_api::Field = &schema.fields()[index];
+                    self.any(&own.schema, field.type_, true, depth).map(|w| Source::Field(index, w))
+                }
+                (None, Some(json)) => {
+                    let bytes =
+                        defaults::to_bytes(self.types, field.type_, json, &mut self.visited);
+                    bytes.map(Source::Default)
+                }
+                (None, None) => {
+                    Err(FormatError::schema("the record lacks it, and it has no default"))
+                }
+            };
+            source.map_err(|error| error.in_field(&field.name))
+        });
+        Ok(Step::Record(sources.collect::<Result<_, _>>()?))
+    }
+}

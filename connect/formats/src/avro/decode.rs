@@ -1,0 +1,84 @@
+//! A plan for reading, and how it is carried out.
+
+use bytes::Bytes;
+use connect_api::{Schema, SchemaAndValue, Value};
+use protocol::Str;
+
+use super::binary::Input;
+use crate::format::{Decoder, FormatError};
+use crate::model;
+
+/// How the values of one type are read, and the schema that they get.
+#[derive(Debug)]
+pub(super) struct Reading {
+    pub(super) schema: Schema,
+    pub(super) step: Step,
+}
+
+#[derive(Debug)]
+pub(super) enum Step {
+    Boolean,
+    Integer,
+    Float,
+    Double,
+    String,
+    Bytes,
+    /// Bytes without a length, as the registry's serializers write a payload whose whole schema is `bytes`.
+    Rest,
+    Fixed(usize),
+    Enum(Vec<Str>),
+    Array(Box<Reading>),
+    /// A map, or an array of pairs: their bytes are alike.
+    Map(Box<(Reading, Reading)>),
+    Record(Vec<Reading>),
+    /// A union that is read as its one type. `None` is the branch of null.
+    Optional(Vec<Option<Reading>>),
+    /// A union that is read as a struct. Each branch but null has the index of its field.
+    Union(Vec<Option<(usize, Reading)>>),
+}
+
+impl Reading {
+    pub(super) fn read(&self, input: &mut Input<'_>) -> Result<Value, FormatError> {
+        Ok(match &self.step {
+            Step::Boolean => input.boolean()?,
+            Step::Integer => model::integer(self.schema.type_(), input.long()?)?,
+            Step::Float => Value::Float32(f32::from_le_bytes(input.array()?)),
+            Step::Double => Value::Float64(f64::from_le_bytes(input.array()?)),
+            Step::String => input.string()?,
+            Step::Bytes => Value::Bytes(input.bytes()?),
+            Step::Rest => Value::Bytes(input.rest()),
+            Step::Fixed(size) => Value::Bytes(input.fixed(*size)?),
+            Step::Enum(symbols) => Value::String(input.one_of(symbols)?.clone()),
+            Step::Array(item) => Value::Array(input.items(|input| item.read(input))?),
+            Step::Map(pair) => {
+                Value::Map(input.items(|input| Ok((pair.0.read(input)?, pair.1.read(input)?)))?)
+            }
+            Step::Record(fields) => {
+                input.allowance.take(fields.len())?;
+                let mut values = Vec::with_capacity(fields.len());
+                for (reading, field) in fields.iter().zip(self.schema.fields()) {
+                    values.push(reading.read(input).map_err(|e| e.in_field(&field.name))?);
+                }
+                model::structure(&self.schema, values)?
+            }
+            Step::Optional(branches) => match input.one_of(branches)? {
+                Some(reading) => reading.read(input)?,
+                None => Value::Null,
+            },
+            Step::Union(branches) => match input.one_of(branches)? {
+                Some((member, reading)) => {
+                    // A wide union makes a wide struct of two bytes, and that is no abuse.
+                    input.allowance.take(branches.len() / 8)?;
+                    model::union_of(&self.schema, *member, reading.read(input)?)?
+                }
+                None => Value::Null,
+            },
+        })
+    }
+}
+
+impl Decoder for Reading {
+    fn decode(&self, payload: &Bytes) -> Result<SchemaAndValue, FormatError> {
+        Ok(SchemaAndValue::new(self.schema.clone(), self.read(&mut Input::new(payload))?))
+    }
+}

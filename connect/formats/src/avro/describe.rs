@@ -1,0 +1,178 @@
+//! From Connect's schema to the JSON of an Avro schema, as Avro's Java library prints it.
+
+use std::collections::HashSet;
+
+use connect_api::{Schema, Type};
+use serde_json::{Map, Value as Json, json};
+
+use super::attributes::{self, attributes, object};
+use super::named::{Defined, Use};
+use super::{Avro, defaults, names};
+use crate::format::FormatError;
+use crate::limits::Visited;
+use crate::model;
+
+pub(super) fn describe(avro: &Avro, schema: &Schema) -> Result<Json, FormatError> {
+    let mut walk = Describer { avro, defined: Defined::default(), visited: Visited::default() };
+    walk.any(schema, "", 0)
+}
+
+struct Describer<'a> {
+    avro: &'a Avro,
+    defined: Defined,
+    visited: Visited,
+}
+
+type Described = Result<Json, FormatError>;
+
+impl Describer<'_> {
+    /// `space` is the namespace of the enclosing record.
+    fn any(&mut self, schema: &Schema, space: &str, depth: usize) -> Described {
+        if names::is_union(schema) {
+            let null = schema.is_optional().then(|| Ok(json!("null")));
+            let members =
+                schema.fields().iter().map(|f| self.required(&f.schema, space, depth + 1));
+            return null.into_iter().chain(members).collect();
+        }
+        let type_ = self.required(schema, space, depth)?;
+        Ok(match schema.is_optional() {
+            false => type_,
+            // A default has to be of the first branch.
+            true if self.default(schema).is_some() => json!([type_, "null"]),
+            true => json!(["null", type_]),
+        })
+    }
+
+    /// The default of a field, other than null. An optional struct has null first, whatever its default is.
+    fn default(&self, schema: &Schema) -> Option<Json> {
+        let null_first = schema.is_optional() && schema.type_() == Type::Struct;
+        defaults::to_json(self.avro, schema).filter(|_| !null_first)
+    }
+
+    fn required(&mut self, schema: &Schema, space: &str, depth: usize) -> Described {
+        self.visited.enter(depth)?;
+        let depth = depth + 1;
+        let mut type_ = match schema.type_() {
+            Type::Int8 | Type::Int16 | Type::Int32 => json!("int"),
+            Type::Int64 => json!("long"),
+            Type::Float32 => json!("float"),
+            Type::Float64 => json!("double"),
+            Type::Boolean => json!("boolean"),
+            Type::String => match schema.parameters().get(names::ENUM) {
+                Some(name) if self.avro.enhanced => return self.enumeration(schema, name, space),
+                _ => json!("string"),
+            },
+            Type::Bytes => match attributes::fixed_size(schema)? {
+                Some(size) => return self.fixed(schema, size, space),
+                None => json!("bytes"),
+            },
+            Type::Array => {
+                json!({"type": "array", "items": self.any(model::items(schema)?, space, depth)?})
+            }
+            Type::Map if self.avro.is_plain_map(schema) => {
+                json!({"type": "map", "values": self.any(model::items(schema)?, space, depth)?})
+            }
+            Type::Map => json!({"type": "array", "items": self.pair(schema, space, depth)?}),
+            Type::Struct if names::is_union(schema) => {
+                return Err(FormatError::schema("Avro does not allow a union in a union"));
+            }
+            Type::Struct => return self.record(schema, space, depth),
+        };
+        let attributes = attributes(self.avro, schema)?;
+        if type_.is_string() && !attributes.is_empty() {
+            type_ = json!({ "type": type_ });
+        }
+        if let Json::Object(members) = &mut type_ {
+            members.extend(attributes);
+        }
+        Ok(type_)
+    }
+
+    /// Refers to a type by its name, or defines it with the members that `body` gives for its namespace.
+    fn named(
+        &mut self,
+        (kind, name): (&str, &str),
+        schema: &Schema,
+        space: &str,
+        body: impl FnOnce(&mut Self, &str) -> Result<Map<String, Json>, FormatError>,
+    ) -> Described {
+        let (name, use_) = self.defined.name(self.avro.full_name(name)?, schema)?;
+        let (namespace, short) = names::split(&name);
+        if use_ == Use::Again {
+            return Ok(json!(if namespace == space { short } else { &name }));
+        }
+        let stated = json!((namespace != space).then_some(namespace));
+        let mut type_ =
+            object([("type", json!(kind)), ("name", json!(short)), ("namespace", stated)]);
+        type_.extend(body(self, namespace)?);
+        if schema.type_() != Type::Map {
+            type_.extend(attributes(self.avro, schema)?);
+        } else if name != names::MAP_ENTRY {
+            type_.insert(names::INTERNAL_TYPE.to_owned(), json!("MapEntry"));
+        }
+        Ok(type_.into())
+    }
+
+    fn enumeration(&mut self, schema: &Schema, name: &str, space: &str) -> Described {
+        let short = names::split(name).1;
+        let parameter = |prefix| json!(schema.parameters().get(&format!("{prefix}{short}")));
+        let body = object([
+            ("doc", parameter(names::ENUM_DOC)),
+            ("symbols", json!(model::symbols(schema, names::ENUM))),
+            ("default", parameter(names::ENUM_DEFAULT)),
+        ]);
+        self.named(("enum", name), schema, space, |_, _| Ok(body))
+    }
+
+    fn fixed(&mut self, schema: &Schema, size: usize, space: &str) -> Described {
+        let name = schema.name().unwrap_or(names::UNNAMED);
+        self.named(("fixed", name), schema, space, |_, _| Ok(object([("size", json!(size))])))
+    }
+
+    fn pair(&mut self, map: &Schema, space: &str, depth: usize) -> Described {
+        let name = map.name().unwrap_or(names::MAP_ENTRY);
+        self.named(("record", name), map, space, |walk, space| {
+            let key = walk.field("key", model::keys(map)?, None, space, depth)?;
+            let value = walk.field("value", model::items(map)?, None, space, depth)?;
+            Ok(object([("fields", json!([key, value]))]))
+        })
+    }
+
+    fn record(&mut self, schema: &Schema, space: &str, depth: usize) -> Described {
+        let name = schema.name().unwrap_or(names::UNNAMED);
+        self.named(("record", name), schema, space, |walk, space| {
+            let (mut fields, mut taken) = (Vec::new(), HashSet::new());
+            for field in schema.fields() {
+                let name = walk.avro.name(&field.name)?;
+                let doc = schema.parameters().get(&format!("{}{}", names::FIELD_DOC, field.name));
+                let described = walk.field(&name, &field.schema, doc, space, depth);
+                fields.push(described.map_err(|error| error.in_field(&field.name))?);
+                if let Some(name) = taken.replace(name) {
+                    let why = format!("two fields would be called {name}; rename one");
+                    return Err(FormatError::schema(why));
+                }
+            }
+            let doc = json!(schema.parameters().get(names::RECORD_DOC));
+            Ok(object([("doc", doc), ("fields", fields.into())]))
+        })
+    }
+
+    fn field(
+        &mut self,
+        name: &str,
+        schema: &Schema,
+        doc: Option<&String>,
+        space: &str,
+        depth: usize,
+    ) -> Described {
+        let type_ = self.any(schema, space, depth)?;
+        let mut field = object([("name", json!(name)), ("type", type_), ("doc", json!(doc))]);
+        if let Some(default) = self.default(schema).or(schema.is_optional().then_some(Json::Null)) {
+            field.insert("default".to_owned(), default);
+        }
+        if self.avro.meta_data && self.defined.has_other_parameters(schema) {
+            field.extend(object([("connect.parameters", attributes::parameters(schema))]));
+        }
+        Ok(field.into())
+    }
+}

@@ -1,0 +1,154 @@
+//! From Avro's types to the shape of Connect's schema, and the plan for reading its values.
+
+use connect_api::{Schema, SchemaBuilder, Type};
+use protocol::Str;
+
+use super::annotate::Place;
+use super::decode::{Reading, Step};
+use super::types::{Field, Id, Kind, Types};
+use super::{Avro, names};
+use crate::format::FormatError;
+use crate::limits::Visited;
+
+pub(super) fn interpret(
+    avro: &Avro,
+    types: &Types,
+    version: Option<i32>,
+) -> Result<Reading, FormatError> {
+    let mut walk = Interpreter { avro, types, path: Vec::new(), visited: Visited::default() };
+    let mut reading = walk.any(types.root, Place { version, ..Place::default() })?;
+    if let Step::Bytes = reading.step {
+        reading.step = Step::Rest;
+    }
+    Ok(reading)
+}
+
+pub(super) struct Interpreter<'a> {
+    pub(super) avro: &'a Avro,
+    pub(super) types: &'a Types,
+    /// The types that enclose the one in hand.
+    path: Vec<Id>,
+    pub(super) visited: Visited,
+}
+
+type Shape = (SchemaBuilder, Step);
+
+impl Interpreter<'_> {
+    fn any(&mut self, id: Id, place: Place<'_>) -> Result<Reading, FormatError> {
+        let node = &self.types[id];
+        if self.path.contains(&id) {
+            return Err(FormatError::recursive(node.label()));
+        }
+        self.visited.enter(self.path.len())?;
+        self.visited.add_text(node.text_bytes)?;
+        self.path.push(id);
+        let reading = match &node.kind {
+            Kind::Union(branches) if self.is_one_type(branches) => self.optional(branches, place),
+            _ => self.shape(id).and_then(|(builder, step)| self.annotate(id, place, builder, step)),
+        };
+        self.path.pop();
+        reading
+    }
+
+    fn part(&mut self, id: Id) -> Result<Reading, FormatError> {
+        self.any(id, Place::default())
+    }
+
+    fn shape(&mut self, id: Id) -> Result<Shape, FormatError> {
+        let node = &self.types[id];
+        let (type_, step) = match &node.kind {
+            Kind::Null => return Err(only_null()),
+            Kind::Boolean => (Type::Boolean, Step::Boolean),
+            Kind::Int => match node.text("connect.type") {
+                Some("int8") => (Type::Int8, Step::Integer),
+                Some("int16") => (Type::Int16, Step::Integer),
+                _ => (Type::Int32, Step::Integer),
+            },
+            Kind::Long => (Type::Int64, Step::Integer),
+            Kind::Float => (Type::Float32, Step::Float),
+            Kind::Double => (Type::Float64, Step::Double),
+            Kind::Bytes => (Type::Bytes, Step::Bytes),
+            Kind::String => (Type::String, Step::String),
+            Kind::Fixed(size) => (Type::Bytes, Step::Fixed(*size)),
+            Kind::Enum(symbols) => {
+                self.visited.add(symbols.len())?;
+                (Type::String, Step::Enum(symbols.iter().map(Str::from).collect()))
+            }
+            Kind::Array(item) => {
+                if let Some((key, value)) = self.types.map_entry(*item) {
+                    return Ok(map(self.part(key)?, self.part(value)?));
+                }
+                let item = self.part(*item)?;
+                return Ok((SchemaBuilder::array(item.schema.clone()), Step::Array(item.into())));
+            }
+            Kind::Map(value) => {
+                let key = Reading { schema: Schema::string(), step: Step::String };
+                return Ok(map(key, self.part(*value)?));
+            }
+            Kind::Record(fields) => return self.record(fields),
+            Kind::Union(branches) => return self.union(branches),
+        };
+        Ok((SchemaBuilder::new(type_), step))
+    }
+
+    fn record(&mut self, fields: &[Field]) -> Result<Shape, FormatError> {
+        let (mut builder, mut readings) = (SchemaBuilder::structure(), Vec::new());
+        for field in fields {
+            let default = field.attributes.get("default");
+            let place = Place { field: Some(field), default, ..Place::default() };
+            let reading = self.any(field.type_, place).map_err(|e| e.in_field(&field.name))?;
+            builder = builder.field(&field.name, reading.schema.clone());
+            readings.push(reading);
+        }
+        Ok((builder, Step::Record(readings)))
+    }
+
+    fn is_one_type(&self, branches: &[Id]) -> bool {
+        self.types.optional(branches).is_some() || (branches.len() == 1 && self.avro.flatten_unions)
+    }
+
+    fn optional(&mut self, branches: &[Id], place: Place<'_>) -> Result<Reading, FormatError> {
+        // As in Confluent's converter, the field's default is not passed on. If it were, sinks would see it in place of null.
+        let optional = place.optional || branches.len() == 2;
+        let place = Place { optional, field: place.field, ..Place::default() };
+        let mut readings = Vec::new();
+        for id in branches {
+            let is_null = self.types[*id].kind == Kind::Null;
+            readings.push(if is_null { None } else { Some(self.any(*id, place)?) });
+        }
+        let schema = readings.iter().flatten().next().ok_or_else(only_null)?.schema.clone();
+        Ok(Reading { schema, step: Step::Optional(readings) })
+    }
+
+    fn union(&mut self, branches: &[Id]) -> Result<Shape, FormatError> {
+        let mut builder = SchemaBuilder::structure().name(names::UNION);
+        let (mut members, mut readings) = (std::collections::HashSet::new(), Vec::new());
+        for id in branches {
+            let node = &self.types[*id];
+            if node.kind == Kind::Null {
+                builder = builder.optional();
+                readings.push(None);
+                continue;
+            }
+            let name = if self.avro.enhanced { node.label() } else { names::split(node.label()).1 };
+            if !members.insert(name) {
+                return Err(FormatError::schema(format!(
+                    "two members of a union are called {name}; set enhanced.avro.schema.support=true"
+                )));
+            }
+            let reading = self.any(*id, Place { optional: true, ..Place::default() })?;
+            builder = builder.field(name, reading.schema.clone());
+            readings.push(Some((members.len() - 1, reading)));
+        }
+        Ok((builder, Step::Union(readings)))
+    }
+}
+
+fn map(key: Reading, value: Reading) -> Shape {
+    let builder = SchemaBuilder::map(key.schema.clone(), value.schema.clone());
+    (builder, Step::Map(Box::new((key, value))))
+}
+
+fn only_null() -> FormatError {
+    FormatError::schema("Connect has no type whose only value is null")
+}

@@ -1,0 +1,70 @@
+//! Which of Avro's types can hold the values of one of Connect's.
+
+use connect_api::{Schema, Type, logical};
+
+use super::names;
+use super::types::{Id, Kind, Types};
+use crate::model;
+
+/// The better comes first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Match {
+    SameName,
+    SameType,
+    /// One of Avro's promotions, such as int to long.
+    Wider,
+}
+
+/// Looks at the type itself, and not at its fields or items. `member` is the name that the schema has in a union.
+pub(super) fn matching(
+    schema: &Schema,
+    member: Option<&str>,
+    types: &Types,
+    id: Id,
+) -> Option<Match> {
+    let node = &types[id];
+    let found = match (schema.type_(), &node.kind) {
+        (Type::Int8 | Type::Int16 | Type::Int32, Kind::Int)
+        | (Type::Int64, Kind::Long)
+        | (Type::Float32, Kind::Float)
+        | (Type::Float64, Kind::Double)
+        | (Type::Boolean, Kind::Boolean)
+        | (Type::String, Kind::String)
+        | (Type::Bytes, Kind::Bytes)
+        | (Type::Array, Kind::Array(_))
+        | (Type::Struct, Kind::Record(_)) => Match::SameType,
+        (Type::Map, Kind::Map(_)) if schema.key_schema()?.type_() == Type::String => {
+            Match::SameType
+        }
+        (Type::Map, Kind::Array(item)) if types.map_entry(*item).is_some() => Match::SameType,
+        (Type::Int8 | Type::Int16 | Type::Int32, Kind::Long | Kind::Float | Kind::Double)
+        | (Type::Int64, Kind::Float | Kind::Double)
+        | (Type::Float32, Kind::Double)
+        | (Type::String, Kind::Enum(_) | Kind::Bytes)
+        | (Type::Bytes, Kind::Fixed(_)) => Match::Wider,
+        _ => return None,
+    };
+    // Milliseconds written as microseconds, or cents as thousandths, would be other values.
+    if let (Some(ours), Some(theirs)) = (names::logical_type(schema), node.text("logicalType")) {
+        let scale = model::int(&node.attributes, "scale").unwrap_or(0);
+        let other_scale = logical::decimal_scale(schema).is_some_and(|own| own != scale);
+        if !ours.eq_ignore_ascii_case(theirs) || other_scale {
+            return None;
+        }
+    }
+    let Some(full_name) = node.name.as_deref() else { return Some(found) };
+    let named = |name: &str| name == full_name || name == names::split(full_name).1;
+    Some(if schema.name().is_some_and(named) || member.is_some_and(named) {
+        Match::SameName
+    } else {
+        found
+    })
+}
+
+/// A schema as messages name it.
+pub(super) fn label(schema: &Schema) -> String {
+    match (names::logical_type(schema), logical::decimal_scale(schema)) {
+        (_, Some(scale)) => format!("decimal of scale {scale}"),
+        (logical, None) => logical.unwrap_or(schema.type_().name()).to_owned(),
+    }
+}

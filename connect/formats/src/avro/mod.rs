@@ -1,0 +1,119 @@
+//! Avro's binary encoding, with the mapping of schemas that Confluent's converter has.
+//!
+//! | from | to | file |
+//! |---|---|---|
+//! | text | Avro's types | `parse`, `types` |
+//! | Connect's schema | text | `describe`, `attributes`, `named`, `names`, `defaults` |
+//! | Connect's schema and Avro's types | a plan for writing | `bind`, `matching`, `encode` |
+//! | Avro's types | Connect's schema and a plan for reading | `interpret`, `annotate`, `decode` |
+//!
+//! Schemas are parsed here because the mapping lives in attributes of primitive types, which Avro's own crate drops.
+
+mod annotate;
+mod attributes;
+mod binary;
+mod bind;
+mod decode;
+mod defaults;
+mod describe;
+mod encode;
+mod interpret;
+mod matching;
+mod named;
+mod names;
+mod parse;
+mod schemaless;
+mod types;
+
+use connect_api::{Schema, Type};
+
+use self::schemaless::Schemaless;
+use self::types::{Kind, Types};
+use crate::format::{Decoder, Definition, Encoder, Fit, Format, FormatError};
+
+/// The format, and how it maps schemas. The defaults are Confluent's.
+#[derive(Clone, Copy, Debug)]
+pub struct Avro {
+    /// Attributes such as `connect.name` keep what Avro cannot say.
+    pub meta_data: bool,
+    /// Strings that came from enums are written as enums, and the members of unions have full names.
+    pub enhanced: bool,
+    /// Characters that Avro does not allow in names are replaced instead of refused.
+    pub scrub_names: bool,
+    /// A map whose keys are optional strings is written as a map instead of an array of pairs.
+    pub optional_map_keys: bool,
+    /// Null in an optional field is written as null even if the field has a default.
+    pub keep_nulls: bool,
+    /// A union of one type is read as that type.
+    pub flatten_unions: bool,
+}
+
+impl Default for Avro {
+    fn default() -> Avro {
+        Avro {
+            meta_data: true,
+            enhanced: false,
+            scrub_names: false,
+            optional_map_keys: false,
+            keep_nulls: false,
+            flatten_unions: true,
+        }
+    }
+}
+
+impl Avro {
+    /// Whether a map is written as Avro's map, which has only text as keys.
+    fn is_plain_map(&self, map: &Schema) -> bool {
+        map.key_schema().is_some_and(|keys| {
+            keys.type_() == Type::String && (self.optional_map_keys || !keys.is_optional())
+        })
+    }
+}
+
+impl Format for Avro {
+    fn schema_type(&self) -> &'static str {
+        "AVRO"
+    }
+
+    fn describe(&self, schema: Option<&Schema>) -> Result<String, FormatError> {
+        match schema {
+            Some(schema) => Ok(describe::describe(self, schema)?.to_string()),
+            None => Ok(schemaless::schema()),
+        }
+    }
+
+    fn record_name(&self, definition: &Definition) -> Option<String> {
+        let types = Types::parse(definition).ok()?;
+        let root = match &types[types.root].kind {
+            Kind::Union(branches) => types.optional(branches)?,
+            _ => types.root,
+        };
+        types[root].name.clone()
+    }
+
+    fn encoder(
+        &self,
+        schema: Option<&Schema>,
+        target: &Definition,
+        fit: Fit,
+    ) -> Result<Box<dyn Encoder>, FormatError> {
+        let types = Types::parse(target)?;
+        match schema {
+            _ if schemaless::is_schema(&types) => Ok(Box::new(Schemaless)),
+            Some(schema) => Ok(Box::new(bind::bind(self, schema, &types, fit)?)),
+            None => Err(FormatError::schema("the value has no schema to match with it")),
+        }
+    }
+
+    fn decoder(
+        &self,
+        definition: &Definition,
+        version: Option<i32>,
+    ) -> Result<Box<dyn Decoder>, FormatError> {
+        let types = Types::parse(definition)?;
+        if schemaless::is_schema(&types) {
+            return Ok(Box::new(Schemaless));
+        }
+        Ok(Box::new(interpret::interpret(self, &types, version)?))
+    }
+}

@@ -1,0 +1,64 @@
+//! The named types of a schema that is being written. Avro defines each once, and refers to it afterwards.
+
+use std::collections::HashMap;
+
+use connect_api::{Schema, logical};
+
+use super::names;
+use crate::format::FormatError;
+use crate::model;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Use {
+    First,
+    Again,
+}
+
+/// The first schema of each name.
+#[derive(Default)]
+pub(super) struct Defined(HashMap<String, Schema>);
+
+impl Defined {
+    /// The name that a type gets. Names that no user chose are numbered until one is free.
+    pub(super) fn name(
+        &mut self,
+        wanted: String,
+        schema: &Schema,
+    ) -> Result<(String, Use), FormatError> {
+        let numbered = [names::UNNAMED, names::MAP_ENTRY, logical::DECIMAL].contains(&&*wanted);
+        let (mut name, mut number) = (wanted.clone(), 1);
+        while let Some(first) = self.0.get(&name) {
+            if same_shape(first, schema) && (!numbered || same_attributes(first, schema)) {
+                return Ok((name, Use::Again));
+            }
+            if !numbered {
+                let why = format!("two different types are called {name}; rename one");
+                return Err(FormatError::schema(why));
+            }
+            number += 1;
+            name = format!("{wanted}{number}");
+        }
+        self.0.insert(name.clone(), schema.clone());
+        Ok((name, Use::First))
+    }
+
+    /// Whether the definition that a schema refers to says other parameters than the schema has.
+    pub(super) fn has_other_parameters(&self, schema: &Schema) -> bool {
+        let first =
+            schema.name().filter(|name| *name != logical::DECIMAL).and_then(|n| self.0.get(n));
+        first.is_some_and(|first| first.parameters() != schema.parameters())
+    }
+}
+
+fn same_shape(a: &Schema, b: &Schema) -> bool {
+    a.type_() == b.type_()
+        && a.fields() == b.fields()
+        && (a.key_schema(), a.value_schema()) == (b.key_schema(), b.value_schema())
+        && a.parameters().get(names::FIXED_SIZE) == b.parameters().get(names::FIXED_SIZE)
+        && model::symbols(a, names::ENUM) == model::symbols(b, names::ENUM)
+}
+
+fn same_attributes(a: &Schema, b: &Schema) -> bool {
+    (a.version(), a.doc(), a.parameters(), a.default_value())
+        == (b.version(), b.doc(), b.parameters(), b.default_value())
+}

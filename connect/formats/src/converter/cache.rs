@@ -1,0 +1,93 @@
+//! A bounded cache for keys that can only be compared, as Connect's schemas.
+
+use std::collections::HashMap;
+
+/// Entries in groups, such as the schemas of a topic. The entry that was not used for longest makes room.
+#[derive(Debug)]
+pub(super) struct Cache<K, V> {
+    /// In a group, the entry that was used last comes first: it is nearly always the next one asked for.
+    groups: HashMap<String, Vec<Entry<K, V>>>,
+    len: usize,
+    capacity: usize,
+    clock: u64,
+}
+
+#[derive(Debug)]
+struct Entry<K, V> {
+    key: K,
+    value: V,
+    used: u64,
+}
+
+impl<K, V> Cache<K, V> {
+    pub(super) fn new(capacity: usize) -> Cache<K, V> {
+        Cache { groups: HashMap::new(), len: 0, capacity, clock: 0 }
+    }
+
+    /// The key may be replaced by an equal one.
+    pub(super) fn get(&mut self, group: &str, is: impl Fn(&K) -> bool) -> Option<(&mut K, &V)> {
+        let entries = self.groups.get_mut(group)?;
+        let at = entries.iter().position(|entry| is(&entry.key))?;
+        entries[..=at].rotate_right(1);
+        self.clock += 1;
+        let entry = &mut entries[0];
+        entry.used = self.clock;
+        Some((&mut entry.key, &entry.value))
+    }
+
+    pub(super) fn remove(&mut self, group: &str, is: impl Fn(&K) -> bool) -> Option<V> {
+        let at = self.groups.get(group)?.iter().position(|entry| is(&entry.key))?;
+        self.remove_at(group, at)
+    }
+
+    pub(super) fn insert(&mut self, group: &str, key: K, value: V)
+    where
+        K: PartialEq,
+    {
+        self.remove(group, |known| *known == key);
+        if self.len >= self.capacity {
+            self.make_room();
+        }
+        self.clock += 1;
+        self.len += 1;
+        let entry = Entry { key, value, used: self.clock };
+        self.groups.entry(group.to_owned()).or_default().insert(0, entry);
+    }
+
+    fn make_room(&mut self) {
+        let oldest = self.groups.iter().min_by_key(|(_, all)| all.last().map(|entry| entry.used));
+        if let Some((group, at)) = oldest.map(|(group, all)| (group.clone(), all.len() - 1)) {
+            self.remove_at(&group, at);
+        }
+    }
+
+    fn remove_at(&mut self, group: &str, at: usize) -> Option<V> {
+        let entries = self.groups.get_mut(group)?;
+        let entry = entries.remove(at);
+        if entries.is_empty() {
+            self.groups.remove(group);
+        }
+        self.len -= 1;
+        Some(entry.value)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_entry_not_used_for_longest_goes() {
+        let mut cache = Cache::new(3);
+        for (group, key) in [("a", 1), ("b", 1), ("a", 2), ("a", 2)] {
+            cache.insert(group, key, ());
+        }
+        assert!(cache.get("a", |key| *key == 1).is_some());
+        cache.insert("c", 1, ());
+        assert!(!cache.groups.contains_key("b"));
+        cache.insert("c", 2, ());
+        assert!(cache.get("a", |key| *key == 2).is_none());
+        assert!(cache.get("a", |key| *key == 1).is_some());
+        assert_eq!(cache.len, 3);
+    }
+}

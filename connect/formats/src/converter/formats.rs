@@ -1,0 +1,99 @@
+//! Each format as a plugin: its class, and the keys that it alone has.
+
+use std::sync::Arc;
+
+use connect_api::config::{
+    Config, ConfigDef, ConfigKey, ConfigType, Importance, Parsed, Validator,
+};
+use connect_api::{Converter, ConverterPlugin, DataError, Plugin, Role};
+
+use super::keys::{self, flag};
+use super::{RegistryConverter, Settings, settings};
+use crate::avro::Avro;
+use crate::format::Format;
+use crate::json::JsonSchema;
+
+/// The converters, under the names of Confluent's classes.
+pub fn plugins() -> Vec<Plugin> {
+    let plugin = |class, keys, format| Plugin::Converter(class, Arc::new(Offer { keys, format }));
+    vec![
+        plugin("io.confluent.connect.avro.AvroConverter", avro_keys(), avro),
+        plugin("io.confluent.connect.json.JsonSchemaConverter", json_keys(), json),
+    ]
+}
+
+struct Offer {
+    keys: Vec<ConfigKey>,
+    format: fn(&Parsed) -> Box<dyn Format>,
+}
+
+impl ConverterPlugin for Offer {
+    fn config_def(&self) -> ConfigDef {
+        self.keys.iter().cloned().fold(keys::common(), ConfigDef::define)
+    }
+
+    fn make(&self, role: Role, config: &Config) -> Result<Box<dyn Converter>, DataError> {
+        keys::refuse_unsupported(config)?;
+        let (config, problems) = self.config_def().parse(config);
+        if let Some(problem) = problems.into_iter().next() {
+            return Err(DataError::new(problem.message));
+        }
+        let format = (self.format)(&config);
+        let registry = settings::client(&config, format.schema_type())?;
+        Ok(Box::new(RegistryConverter::new(format, role, Settings::new(role, &config), registry)))
+    }
+}
+
+const META_DATA: &str = "connect.meta.data";
+const ENHANCED: &str = "enhanced.avro.schema.support";
+const SCRUB: &str = "scrub.invalid.names";
+const OPTIONAL_KEYS: &str = "allow.optional.map.keys";
+
+fn avro_keys() -> Vec<ConfigKey> {
+    vec![
+        flag(META_DATA, true, "Whether Avro's schemas keep what only Connect's schemas can say."),
+        flag(ENHANCED, false, "Whether to write enums, and give members of unions full names."),
+        flag(SCRUB, false, "Whether to replace the characters that Avro does not allow in names."),
+        flag(OPTIONAL_KEYS, false, "Whether a map with optional strings as keys is an Avro map."),
+    ]
+}
+
+fn avro(config: &Parsed) -> Box<dyn Format> {
+    Box::new(Avro {
+        meta_data: config.is_true(META_DATA),
+        enhanced: config.is_true(ENHANCED),
+        scrub_names: config.is_true(SCRUB),
+        optional_map_keys: config.is_true(OPTIONAL_KEYS),
+        keep_nulls: config.is_true(keys::IGNORE_DEFAULT),
+        flatten_unions: config.is_true(keys::FLATTEN),
+    })
+}
+
+const DECIMAL_FORMAT: &str = "decimal.format";
+const ADDITIONAL: &str = "object.additional.properties";
+const NON_REQUIRED: &str = "use.optional.for.nonrequired";
+
+fn json_keys() -> Vec<ConfigKey> {
+    let known = |text: &str| match text.to_ascii_uppercase().as_str() {
+        "BASE64" | "NUMERIC" => Ok(()),
+        _ => Err("String must be one of: BASE64, NUMERIC".to_owned()),
+    };
+    vec![
+        ConfigKey::with_default(DECIMAL_FORMAT, ConfigType::String, "BASE64")
+            .doc(Importance::Low, "How decimals are written: BASE64 or NUMERIC.")
+            .check(Validator::Custom(known)),
+        flag(ADDITIONAL, true, "Whether the schemas of structs allow further properties."),
+        flag(NON_REQUIRED, false, "Whether properties that are not required are read as optional."),
+    ]
+}
+
+fn json(config: &Parsed) -> Box<dyn Format> {
+    let decimals = config.text(DECIMAL_FORMAT).unwrap_or_default();
+    Box::new(JsonSchema {
+        numeric_decimals: decimals.eq_ignore_ascii_case("NUMERIC"),
+        additional_properties: config.is_true(ADDITIONAL),
+        optional_unless_required: config.is_true(NON_REQUIRED),
+        keep_nulls: config.is_true(keys::IGNORE_DEFAULT),
+        flatten_unions: config.is_true(keys::FLATTEN),
+    })
+}

@@ -1,0 +1,121 @@
+//! The configuration keys that all formats have, and the keys of Confluent's converters that are refused.
+
+use connect_api::DataError;
+use connect_api::config::{Config, ConfigDef, ConfigKey, ConfigType, Importance, Validator};
+
+use crate::subject::Strategy;
+
+pub(super) const URL: &str = "schema.registry.url";
+pub(super) const CREDENTIALS_SOURCE: &str = "basic.auth.credentials.source";
+pub(super) const USER_INFO: &str = "basic.auth.user.info";
+pub(super) const OLD_USER_INFO: &str = "schema.registry.basic.auth.user.info";
+pub(super) const AUTO_REGISTER: &str = "auto.register.schemas";
+pub(super) const NORMALIZE: &str = "normalize.schemas";
+pub(super) const USE_ID: &str = "use.schema.id";
+pub(super) const ID_STRICT: &str = "id.compatibility.strict";
+pub(super) const USE_LATEST: &str = "use.latest.version";
+pub(super) const LATEST_STRICT: &str = "latest.compatibility.strict";
+pub(super) const LATEST_TTL: &str = "latest.cache.ttl.sec";
+pub(super) const KEY_STRATEGY: &str = "key.subject.name.strategy";
+pub(super) const VALUE_STRATEGY: &str = "value.subject.name.strategy";
+pub(super) const CACHE_SIZE: &str = "schemas.cache.config";
+pub(super) const CONNECT_TIMEOUT: &str = "http.connect.timeout.ms";
+pub(super) const READ_TIMEOUT: &str = "http.read.timeout.ms";
+pub(super) const RETRIES: &str = "max.retries";
+pub(super) const WAIT: &str = "retries.wait.ms";
+pub(super) const MAX_WAIT: &str = "retries.max.wait.ms";
+pub(super) const IGNORE_DEFAULT: &str = "ignore.default.for.nullables";
+pub(super) const FLATTEN: &str = "flatten.singleton.unions";
+
+/// The beginnings of keys that change what Confluent's converters do, each with the ending of the value that is ours.
+const UNSUPPORTED: [(&str, Option<&str>); 21] = [
+    ("schema.registry.ssl.", None),
+    ("bearer.auth.", None),
+    ("proxy.", None),
+    ("request.header.", None),
+    ("rule.executors", None),
+    ("rule.actions", None),
+    ("use.schema.guid", None),
+    ("use.latest.with.metadata", None),
+    ("schema.format", None),
+    ("validation.rules.execution", Some("disabled")),
+    ("context.name.strategy", Some("NullContextNameStrategy")),
+    ("key.schema.id.serializer", Some("PrefixSchemaIdSerializer")),
+    ("value.schema.id.serializer", Some("PrefixSchemaIdSerializer")),
+    ("key.schema.id.deserializer", Some("DualSchemaIdDeserializer")),
+    ("value.schema.id.deserializer", Some("DualSchemaIdDeserializer")),
+    ("propagate.schema.tags", Some("false")),
+    ("schema.backup.enabled", Some("false")),
+    ("generalized.sum.type.support", Some("false")),
+    ("discard.type.doc.default", Some("false")),
+    ("preserve.additional.properties", Some("false")),
+    ("json.fail.invalid.schema", Some("false")),
+];
+
+pub(super) fn refuse_unsupported(config: &Config) -> Result<(), DataError> {
+    for (key, value) in config {
+        let value = value.trim().to_ascii_lowercase();
+        let refused = UNSUPPORTED.iter().any(|(beginning, ours)| {
+            key.starts_with(beginning)
+                && !ours.is_some_and(|ours| value.ends_with(&ours.to_ascii_lowercase()))
+        });
+        if refused && !value.is_empty() {
+            return Err(DataError::new(format!("{key} is not supported; remove it")));
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn flag(name: &str, default: bool, doc: &str) -> ConfigKey {
+    ConfigKey::with_default(name, ConfigType::Boolean, default.to_string())
+        .doc(Importance::Medium, doc)
+}
+
+fn number(name: &str, default: i64, min: i64, doc: &str) -> ConfigKey {
+    ConfigKey::with_default(name, ConfigType::Int, default.to_string())
+        .doc(Importance::Low, doc)
+        .check(Validator::at_least(min))
+}
+
+fn strategy(name: &str, doc: &str) -> ConfigKey {
+    let default = "io.confluent.kafka.serializers.subject.TopicNameStrategy";
+    let known = |class: &str| match Strategy::of_class(class) {
+        Some(_) => Ok(()),
+        None => Err("use TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy".into()),
+    };
+    ConfigKey::with_default(name, ConfigType::Class, default)
+        .doc(Importance::Medium, doc)
+        .check(Validator::Custom(known))
+}
+
+pub(super) fn common() -> ConfigDef {
+    let secret =
+        |name, doc| ConfigKey::optional(name, ConfigType::Password).doc(Importance::Medium, doc);
+    let keys = [
+        // No validator, whose message would repeat a password in a URL.
+        ConfigKey::required(URL, ConfigType::List)
+            .doc(Importance::High, "The URLs of the registry's instances."),
+        ConfigKey::with_default(CREDENTIALS_SOURCE, ConfigType::String, "URL")
+            .doc(Importance::Medium, "Where the user and the password are: URL or USER_INFO."),
+        secret(USER_INFO, "user:password, for USER_INFO."),
+        secret(OLD_USER_INFO, "The former name of basic.auth.user.info."),
+        flag(AUTO_REGISTER, true, "Whether the converter registers the schemas that it writes."),
+        flag(NORMALIZE, false, "Whether the registry normalizes schemas before it compares them."),
+        number(USE_ID, -1, -1, "The id of the schema to write in; -1 for none."),
+        flag(ID_STRICT, true, "Whether that schema has to hold all that a record's schema allows."),
+        flag(USE_LATEST, false, "Whether to write in the subject's latest schema."),
+        flag(LATEST_STRICT, true, "The same as id.compatibility.strict, for the latest schema."),
+        number(LATEST_TTL, -1, -1, "After how long to ask for the latest schema again; -1: never."),
+        strategy(KEY_STRATEGY, "How the subjects of keys are named."),
+        strategy(VALUE_STRATEGY, "How the subjects of values are named."),
+        number(CACHE_SIZE, 1000, 1, "How many pairs of topic and schema the converter remembers."),
+        number(CONNECT_TIMEOUT, 60_000, 1, "How long a connection to the registry may take."),
+        number(READ_TIMEOUT, 60_000, 1, "How long an answer of the registry may take."),
+        number(RETRIES, 3, 0, "How often to ask again when no instance is available."),
+        number(WAIT, 1000, 0, "The pause before the first retry; it doubles."),
+        number(MAX_WAIT, 20_000, 0, "The longest pause before a retry."),
+        flag(IGNORE_DEFAULT, false, "Whether null stays null in an optional field with a default."),
+        flag(FLATTEN, true, "Whether a union of one type is read as that type."),
+    ];
+    keys.into_iter().fold(ConfigDef::new(), ConfigDef::define)
+}

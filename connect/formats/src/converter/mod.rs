@@ -1,0 +1,129 @@
+//! A format and a registry as a converter of Connect.
+//!
+//! A conversion never waits. When it has no plan for a schema, it fails with a [`Need`]; the worker passes that to
+//! [`Converter::fetch`] and converts again.
+
+mod cache;
+mod formats;
+mod keys;
+mod reading;
+mod settings;
+mod writing;
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use connect_api::converter::RawHeader;
+use connect_api::{Converter, DataError, Role, Schema, SchemaAndValue};
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+
+use self::cache::Cache;
+pub use self::formats::plugins;
+use self::settings::Settings;
+use crate::format::{Decoder, Format};
+use crate::registry::{RegistryClient, RegistryError};
+use crate::wire::{self, SchemaId};
+
+/// What a conversion lacks.
+#[derive(Serialize, Deserialize)]
+enum Need {
+    /// The schema that a record names.
+    Schema { topic: String, id: SchemaId },
+    /// The id and schema to write with, for values whose own schema is `text`.
+    Target { subject: String, text: String },
+}
+
+impl From<Need> for DataError {
+    fn from(need: Need) -> DataError {
+        let what = serde_json::to_string(&need).unwrap_or_default();
+        DataError::lacking("the schema registry has to be asked first", what)
+    }
+}
+
+#[derive(Debug)]
+struct RegistryConverter {
+    format: Box<dyn Format>,
+    role: Role,
+    settings: Settings,
+    registry: RegistryClient,
+    /// By topic. A schema that cannot be read stays here too, so that it is not fetched for each record.
+    decoders: Mutex<Cache<SchemaId, Result<Arc<dyn Decoder>, DataError>>>,
+    /// By topic.
+    writers: Mutex<Cache<Option<Schema>, Arc<writing::Writer>>>,
+    /// By subject and the text of the values' own schema, from a fetch until the conversion that needed it.
+    targets: Mutex<Cache<String, writing::Target>>,
+}
+
+impl RegistryConverter {
+    fn new(
+        format: Box<dyn Format>,
+        role: Role,
+        settings: Settings,
+        registry: RegistryClient,
+    ) -> RegistryConverter {
+        RegistryConverter {
+            decoders: Mutex::new(Cache::new(settings.cache_size)),
+            writers: Mutex::new(Cache::new(settings.cache_size)),
+            targets: Mutex::new(Cache::new(settings.cache_size)),
+            format,
+            role,
+            settings,
+            registry,
+        }
+    }
+}
+
+impl Converter for RegistryConverter {
+    fn from_connect(
+        &self,
+        topic: &str,
+        value: &SchemaAndValue,
+    ) -> Result<Option<Bytes>, DataError> {
+        self.write(topic, value)
+    }
+
+    fn to_connect(&self, topic: &str, bytes: Option<&Bytes>) -> Result<SchemaAndValue, DataError> {
+        self.to_connect_with(topic, &[], bytes)
+    }
+
+    fn from_connect_with(
+        &self,
+        topic: &str,
+        headers: &mut Vec<RawHeader>,
+        value: &SchemaAndValue,
+    ) -> Result<Option<Bytes>, DataError> {
+        // Readers would believe a header that came with the record, and take the prefix for data.
+        headers.retain(|(name, _)| *name != wire::header_name(self.role));
+        self.write(topic, value)
+    }
+
+    fn to_connect_with(
+        &self,
+        topic: &str,
+        headers: &[RawHeader],
+        bytes: Option<&Bytes>,
+    ) -> Result<SchemaAndValue, DataError> {
+        bytes.map_or(Ok(SchemaAndValue::NULL), |bytes| self.read(topic, headers, bytes))
+    }
+
+    fn fetch<'a>(&'a self, what: &'a str) -> BoxFuture<'a, Result<(), DataError>> {
+        Box::pin(async move {
+            match serde_json::from_str(what) {
+                Ok(Need::Schema { topic, id }) => self.fetch_schema(&topic, id).await,
+                Ok(Need::Target { subject, text }) => self.fetch_target(&subject, text).await,
+                Err(_) => Err(DataError::new("the converter did not ask for this")),
+            }
+        })
+    }
+}
+
+/// `what` completes "failed to …".
+fn registry_failure(what: &str, error: &RegistryError) -> DataError {
+    let message = format!("failed to {what}: {error}");
+    match error {
+        RegistryError::Unavailable { .. } => DataError::retriable(message),
+        _ => DataError::new(message),
+    }
+}

@@ -1,0 +1,113 @@
+//! What the keys that all formats have mean.
+
+use std::time::Duration;
+
+use connect_api::config::Parsed;
+use connect_api::{DataError, Role};
+
+use super::keys;
+use crate::format::Fit;
+use crate::registry::{Credentials, Endpoint, Patience, RegistryClient};
+use crate::subject::Strategy;
+
+/// Which schema values are written in.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Choice {
+    /// Their own, which is registered if it is new.
+    Register,
+    /// Their own, which somebody else has registered.
+    LookUp,
+    Id {
+        id: i32,
+        fit: Fit,
+    },
+    Latest {
+        fit: Fit,
+        lifetime: Option<Duration>,
+    },
+}
+
+#[derive(Debug)]
+pub(super) struct Settings {
+    pub(super) choice: Choice,
+    pub(super) normalize: bool,
+    pub(super) strategy: Strategy,
+    pub(super) cache_size: usize,
+}
+
+impl Settings {
+    pub(super) fn new(role: Role, config: &Parsed) -> Settings {
+        let strategy = config.text(match role {
+            Role::Key => keys::KEY_STRATEGY,
+            Role::Value => keys::VALUE_STRATEGY,
+        });
+        Settings {
+            choice: choice(config),
+            normalize: config.is_true(keys::NORMALIZE),
+            strategy: strategy.and_then(Strategy::of_class).unwrap_or(Strategy::Topic),
+            cache_size: natural(config, keys::CACHE_SIZE).unwrap_or(1) as usize,
+        }
+    }
+}
+
+/// The first key that applies counts, in Confluent's order.
+fn choice(config: &Parsed) -> Choice {
+    let fit = |key| if config.is_true(key) { Fit::Strict } else { Fit::Lenient };
+    if config.is_true(keys::AUTO_REGISTER) {
+        Choice::Register
+    } else if let Some(id) = natural(config, keys::USE_ID) {
+        Choice::Id { id: id.cast_signed(), fit: fit(keys::ID_STRICT) }
+    } else if config.is_true(keys::USE_LATEST) {
+        let lifetime = natural(config, keys::LATEST_TTL).map(|s| Duration::from_secs(s.into()));
+        Choice::Latest { fit: fit(keys::LATEST_STRICT), lifetime }
+    } else {
+        Choice::LookUp
+    }
+}
+
+pub(super) fn client(
+    config: &Parsed,
+    schema_type: &'static str,
+) -> Result<RegistryClient, DataError> {
+    let invalid = |e| DataError::new(format!("Invalid value for configuration {}: {e}", keys::URL));
+    let credentials = credentials(config)?;
+    let mut endpoints = Vec::new();
+    for url in config.list(keys::URL).iter().filter(|url| !url.is_empty()) {
+        let endpoint = Endpoint::parse(url).map_err(invalid)?;
+        endpoints.push(match &credentials {
+            Some(credentials) => endpoint.with_credentials(credentials.clone()),
+            None => endpoint,
+        });
+    }
+    let time = |key| Duration::from_millis(natural(config, key).unwrap_or_default().into());
+    let patience = Patience {
+        connect_timeout: time(keys::CONNECT_TIMEOUT),
+        read_timeout: time(keys::READ_TIMEOUT),
+        retries: natural(config, keys::RETRIES).unwrap_or_default(),
+        wait: time(keys::WAIT),
+        max_wait: time(keys::MAX_WAIT),
+    };
+    RegistryClient::new(endpoints, patience, schema_type).map_err(invalid)
+}
+
+/// None when they are in the URLs, or nowhere.
+fn credentials(config: &Parsed) -> Result<Option<Credentials>, DataError> {
+    let (source, info) = (keys::CREDENTIALS_SOURCE, keys::USER_INFO);
+    let given = |key| config.text(key).filter(|text| !text.is_empty());
+    let user_info = given(info).or_else(|| given(keys::OLD_USER_INFO));
+    let problem = match given(source).unwrap_or("URL").to_ascii_uppercase().as_str() {
+        "URL" if user_info.is_none() => return Ok(None),
+        "URL" => format!("{info} is only used with {source}=USER_INFO; set that too"),
+        "USER_INFO" => match user_info.and_then(Credentials::parse) {
+            Some(credentials) => return Ok(Some(credentials)),
+            None => format!("{source}=USER_INFO needs {info} in the form user:password"),
+        },
+        _ => format!("{source} must be URL or USER_INFO"),
+    };
+    Err(DataError::new(problem))
+}
+
+/// None for -1.
+fn natural(config: &Parsed, key: &str) -> Option<u32> {
+    config.int(key)?.try_into().ok()
+}

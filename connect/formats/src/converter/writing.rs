@@ -1,0 +1,133 @@
+//! From a value to a record's bytes.
+
+use std::fmt::Display;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Instant;
+
+use bytes::Bytes;
+use connect_api::{DataError, Schema, SchemaAndValue, Value};
+
+use super::settings::Choice;
+use super::{Need, RegistryConverter, registry_failure};
+use crate::format::{Definition, Encoder, Fit, FormatError};
+use crate::wire::{self, SchemaId};
+
+/// The most that is reserved for a record because the one before it was long.
+const MAX_RESERVED_BYTES: usize = 4096;
+
+/// The registered schema that values are written in.
+#[derive(Debug)]
+pub(super) struct Target {
+    id: i32,
+    definition: Definition,
+    fit: Fit,
+}
+
+/// How the values of one schema are written to one topic.
+#[derive(Debug)]
+pub(super) struct Writer {
+    id: i32,
+    encoder: Result<Box<dyn Encoder>, FormatError>,
+    /// When the registry is asked again for the latest version.
+    expires: Option<Instant>,
+    last_length: AtomicUsize,
+}
+
+impl RegistryConverter {
+    pub(super) fn write(
+        &self,
+        topic: &str,
+        data: &SchemaAndValue,
+    ) -> Result<Option<Bytes>, DataError> {
+        let schema = match (&data.schema, &data.value) {
+            (None, Value::Struct(value)) => Some(value.schema()),
+            (schema, _) => schema.as_ref(),
+        };
+        if let Some(schema) = schema {
+            data.value.check(schema).map_err(|error| unwritable(topic, error))?;
+        }
+        if data.value.is_null() {
+            return Ok(None);
+        }
+        let writer = match self.known_writer(topic, schema) {
+            Some(writer) => writer,
+            None => self.new_writer(topic, schema)?,
+        };
+        let failed = |error: &FormatError| {
+            unwritable(topic, format!("it does not fit schema {}: {error}", writer.id))
+        };
+        let encoder = writer.encoder.as_ref().map_err(failed)?;
+        let expected = writer.last_length.load(Ordering::Relaxed);
+        let mut out = Vec::with_capacity((expected + expected / 4).min(MAX_RESERVED_BYTES));
+        out.extend_from_slice(&wire::prefix(writer.id));
+        encoder.encode(&data.value, &mut out).map_err(|error| failed(&error))?;
+        writer.last_length.store(out.len(), Ordering::Relaxed);
+        Ok(Some(out.into()))
+    }
+
+    fn known_writer(&self, topic: &str, schema: Option<&Schema>) -> Option<Arc<Writer>> {
+        let mut writers = self.writers.lock();
+        let (key, writer) = writers.get(topic, |key| key.as_ref() == schema)?;
+        // If the connector has built an equal schema anew, the next comparison is of pointers again.
+        *key = schema.cloned();
+        writer.expires.is_none_or(|time| Instant::now() < time).then(|| Arc::clone(writer))
+    }
+
+    fn new_writer(&self, topic: &str, schema: Option<&Schema>) -> Result<Arc<Writer>, DataError> {
+        let own = self.format.describe(schema).map_err(|error| unwritable(topic, error))?;
+        let own = Definition::new(own);
+        let name = || self.format.record_name(&own);
+        let Some(subject) = self.settings.strategy.subject(topic, self.role, name) else {
+            let why = "the subject name strategy needs the name of a record, and the schema has \
+                       none; use TopicNameStrategy";
+            return Err(unwritable(topic, why));
+        };
+        let target = self.targets.lock().remove(&subject, |text| *text == own.text);
+        let target = target.ok_or(Need::Target { subject, text: own.text })?;
+        let lifetime = match self.settings.choice {
+            Choice::Latest { lifetime, .. } => lifetime,
+            _ => None,
+        };
+        let writer = Arc::new(Writer {
+            id: target.id,
+            encoder: self.format.encoder(schema, &target.definition, target.fit),
+            expires: lifetime.and_then(|lifetime| Instant::now().checked_add(lifetime)),
+            last_length: AtomicUsize::new(0),
+        });
+        self.writers.lock().insert(topic, schema.cloned(), Arc::clone(&writer));
+        Ok(writer)
+    }
+
+    pub(super) async fn fetch_target(&self, subject: &str, text: String) -> Result<(), DataError> {
+        let (registry, normalize) = (&self.registry, self.settings.normalize);
+        let own = |id| Target { id, definition: Definition::new(&*text), fit: Fit::Own };
+        let (what, target) = match self.settings.choice {
+            Choice::Register => {
+                ("register the schema", registry.register(subject, &text, normalize).await.map(own))
+            }
+            Choice::LookUp => (
+                "find the schema, which auto.register.schemas=false does not let be registered,",
+                registry.look_up(subject, &text, normalize).await.map(own),
+            ),
+            Choice::Id { id, fit } => {
+                let found = registry.schema(SchemaId::Id(id)).await;
+                let target = found.map(|found| Target { id, definition: found.definition, fit });
+                ("fetch the schema of use.schema.id", target)
+            }
+            Choice::Latest { fit, .. } => {
+                let found = registry.latest(subject).await;
+                let target = found.map(|(id, it)| Target { id, definition: it.definition, fit });
+                ("fetch the latest schema", target)
+            }
+        };
+        let failed = |error| registry_failure(&format!("{what} for subject {subject}"), &error);
+        let target = target.map_err(failed)?;
+        self.targets.lock().insert(subject, text, target);
+        Ok(())
+    }
+}
+
+fn unwritable(topic: &str, why: impl Display) -> DataError {
+    DataError::new(format!("failed to write a record for topic {topic}: {why}"))
+}

@@ -1,0 +1,85 @@
+//! From the keywords of a JSON Schema to the type, name, version, parameters and default of Connect's schema.
+
+use connect_api::{SchemaBuilder, Type, Value};
+use serde_json::Value as Json;
+
+use super::decode::{Reading, Step};
+use super::{ENUM, JsonSchema, UNION};
+use crate::format::{Decoder, FormatError};
+use crate::limits::Visited;
+use crate::model;
+
+/// What the place where a schema is used adds to it.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Place {
+    pub(super) optional: bool,
+    /// The schema lists several types, and its default is not that of each.
+    pub(super) no_default: bool,
+    pub(super) version: Option<i32>,
+}
+
+pub(super) fn primitive(json: &Json, type_: Option<&str>) -> Result<SchemaBuilder, FormatError> {
+    let symbols = json["enum"].as_array().map(Vec::as_slice);
+    let symbols = symbols.or(json.get("const").map(std::slice::from_ref));
+    let texts = symbols.filter(|all| all.iter().all(|one| one.is_string() || one.is_null()));
+    if let (None | Some("string"), Some(symbols)) = (type_, texts) {
+        let builder = SchemaBuilder::new(Type::String).parameter(ENUM, "");
+        return Ok(symbols.iter().fold(builder, |builder, symbol| match symbol.as_str() {
+            Some(symbol) => builder.parameter(format!("{ENUM}.{symbol}"), symbol),
+            None => builder.optional(),
+        }));
+    }
+    Ok(SchemaBuilder::new(match (type_, json["connect.type"].as_str()) {
+        (Some("boolean"), _) => Type::Boolean,
+        (Some("string" | "number"), Some("bytes")) => Type::Bytes,
+        (Some("string"), _) => Type::String,
+        (Some("integer" | "number"), Some("int8")) => Type::Int8,
+        (Some("integer" | "number"), Some("int16")) => Type::Int16,
+        (Some("integer" | "number"), Some("int32")) => Type::Int32,
+        (Some("integer"), _) | (Some("number"), Some("int64")) => Type::Int64,
+        (Some("number"), Some("float32")) => Type::Float32,
+        (Some("number"), _) => Type::Float64,
+        _ => return Err(FormatError::schema("Connect needs a \"type\" other than null for it")),
+    }))
+}
+
+pub(super) fn annotate(
+    format: &JsonSchema,
+    json: &Json,
+    place: Place,
+    (mut builder, step): (SchemaBuilder, Step),
+    visited: &mut Visited,
+) -> Result<Reading, FormatError> {
+    for copied in ["title", "description", "connect.parameters", "default", "enum", "const"] {
+        visited.add_text(json.get(copied).map_or(0, |value| value.to_string().len()))?;
+    }
+    visited.add(json["enum"].as_array().map_or(0, Vec::len))?;
+    let name = if let Step::Union(_) = step { Some(UNION) } else { json["title"].as_str() };
+    if let Some(name) = name {
+        builder = builder.name(name);
+    }
+    if let Some(doc) = json["description"].as_str() {
+        builder = builder.doc(doc);
+    }
+    let stated = json.as_object().and_then(|json| model::int(json, "connect.version"));
+    if let Some(version) = stated.or(place.version) {
+        builder = builder.version(version);
+    }
+    for (name, value) in json.as_object().into_iter().flat_map(model::stated_parameters) {
+        builder = builder.parameter(name, value);
+    }
+    if place.optional {
+        builder = builder.optional();
+    }
+    let mut reading = Reading::new(builder.clone().build(), step);
+    let default = json.get("default").filter(|_| !place.no_default);
+    let default = default.and_then(|json| reading.decode(&json.to_string().into()).ok());
+    // A struct cannot be the default of its own schema: the schema would have to exist before it.
+    let default =
+        default.map(|read| read.value).filter(|v| !matches!(v, Value::Null | Value::Struct(_)));
+    if let Some(default) = default {
+        reading.schema = builder.default_value(default).build();
+        reading.keeps_null = format.keep_nulls && reading.schema.is_optional();
+    }
+    Ok(reading)
+}

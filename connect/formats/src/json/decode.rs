@@ -1,0 +1,166 @@
+//! A plan for reading, and how it is carried out.
+
+use std::collections::HashMap;
+
+use bytes::Bytes;
+use connect_api::{Schema, SchemaAndValue, Type, Value, logical};
+
+use super::primitives::Payload;
+use super::text::{ARRAY, OBJECT, Text};
+use crate::format::{Decoder, FormatError};
+use crate::model;
+
+/// How the values of one schema are read.
+#[derive(Debug)]
+pub(super) struct Reading {
+    pub(super) schema: Schema,
+    /// Null stays null although there is a default.
+    pub(super) keeps_null: bool,
+    /// That of a decimal.
+    scale: Option<i32>,
+    step: Step,
+}
+
+#[derive(Debug)]
+pub(super) enum Step {
+    Primitive,
+    Array(Box<Reading>),
+    Object(Box<Reading>),
+    /// A map, from an array of objects with a key and a value.
+    Pairs(Box<(Reading, Reading)>),
+    Struct {
+        fields: Vec<Reading>,
+        places: HashMap<String, usize>,
+    },
+    Union(Vec<Reading>),
+}
+
+type Read<T = Value> = Result<T, FormatError>;
+
+impl Reading {
+    pub(super) fn new(schema: Schema, step: Step) -> Reading {
+        Reading { keeps_null: false, scale: logical::decimal_scale(&schema), schema, step }
+    }
+
+    fn read(&self, text: Text<'_>, payload: &Payload<'_>) -> Read {
+        if text.is_null() {
+            let value = if self.keeps_null { Some(Value::Null) } else { self.absent(payload)? };
+            return value.ok_or_else(|| FormatError::unexpected(&Value::Null));
+        }
+        match &self.step {
+            Step::Primitive => payload.primitive(self.schema.type_(), self.scale, text),
+            Step::Array(item) => text
+                .items()?
+                .map(|text| item.read(text, payload))
+                .collect::<Read<_>>()
+                .map(Value::Array),
+            Step::Object(item) => {
+                let pair = |(key, value)| Ok((payload.string(key)?, item.read(value, payload)?));
+                text.members()?.into_iter().map(pair).collect::<Read<_>>().map(Value::Map)
+            }
+            Step::Pairs(pair) => {
+                let pairs = text.items()?.map(|text| {
+                    let members = text.members()?;
+                    let part = |name, reading: &Reading| {
+                        let found =
+                            members.iter().rfind(|(key, _)| key.string().is_ok_and(|k| k == name));
+                        reading.read(found.map_or(Text("null"), |(_, value)| *value), payload)
+                    };
+                    Ok((part("key", &pair.0)?, part("value", &pair.1)?))
+                });
+                pairs.collect::<Read<_>>().map(Value::Map)
+            }
+            Step::Struct { fields, places } => self.structure(fields, places, text, payload),
+            Step::Union(members) => {
+                let none =
+                    || FormatError::data(format!("{} fits no member of the union", text.kind()));
+                let (_, at) = best(members, text, payload)?.ok_or_else(none)?;
+                model::union_of(&self.schema, at, members[at].read(text, payload)?)
+            }
+        }
+    }
+
+    /// What stands for a value that is not there.
+    fn absent(&self, payload: &Payload<'_>) -> Read<Option<Value>> {
+        let Some(default) = self.schema.default_value() else {
+            return Ok(self.schema.is_optional().then_some(Value::Null));
+        };
+        payload.allowance.take(model::count(default) - 1)?;
+        Ok(Some(default.clone()))
+    }
+
+    fn structure(
+        &self,
+        fields: &[Reading],
+        places: &HashMap<String, usize>,
+        text: Text<'_>,
+        payload: &Payload<'_>,
+    ) -> Read {
+        payload.allowance.take(fields.len())?;
+        let names = self.schema.fields();
+        let mut given = vec![None; fields.len()];
+        for (at, (key, value)) in text.members()?.into_iter().enumerate() {
+            let key = key.string()?;
+            // Most writers keep the schema's order, which saves the hashing.
+            let in_order = names.get(at).is_some_and(|field| field.name == key);
+            if let Some(place) = if in_order { Some(at) } else { places.get(&*key).copied() } {
+                given[place] = Some(value);
+            }
+        }
+        let missing = "it is missing; if it may be, set use.optional.for.nonrequired=true";
+        let mut values = Vec::with_capacity(fields.len());
+        for ((reading, text), field) in fields.iter().zip(given).zip(names) {
+            let value = match text {
+                Some(text) => reading.read(text, payload),
+                None => reading.absent(payload)?.ok_or_else(|| FormatError::data(missing)),
+            };
+            values.push(value.map_err(|error| error.in_field(&field.name))?);
+        }
+        model::structure(&self.schema, values)
+    }
+
+    /// How well a value fits, as far as its first level says.
+    fn score(&self, text: Text<'_>, payload: &Payload<'_>) -> Read<Option<usize>> {
+        Ok(match &self.step {
+            // Any string may happen to be Base64.
+            Step::Primitive => self
+                .read(text, payload)
+                .ok()
+                .map(|_| usize::from(self.schema.type_() != Type::Bytes)),
+            Step::Array(_) | Step::Pairs(_) => (text.kind() == ARRAY).then_some(0),
+            Step::Union(members) => best(members, text, payload)?.map(|(score, _)| score),
+            _ if text.kind() != OBJECT => None,
+            Step::Object(_) => Some(1),
+            Step::Struct { places, .. } => {
+                payload.allowance.take(text.0.len() / 64)?;
+                let known =
+                    |key: Text<'_>| key.string().is_ok_and(|key| places.contains_key(&*key));
+                Some(2 * text.members()?.into_iter().filter(|(key, _)| known(*key)).count())
+            }
+        })
+    }
+}
+
+/// The score and the place of the first member of a union that fits best.
+fn best(
+    members: &[Reading],
+    text: Text<'_>,
+    payload: &Payload<'_>,
+) -> Read<Option<(usize, usize)>> {
+    payload.allowance.take(members.len() / 2)?;
+    let mut best = None;
+    for (at, member) in members.iter().enumerate() {
+        let score = member.score(text, payload)?;
+        if score > best.map(|(score, _)| score) {
+            best = score.map(|score| (score, at));
+        }
+    }
+    Ok(best)
+}
+
+impl Decoder for Reading {
+    fn decode(&self, payload: &Bytes) -> Result<SchemaAndValue, FormatError> {
+        let value = self.read(Text::parse(payload)?, &Payload::new(payload))?;
+        Ok(SchemaAndValue::new(self.schema.clone(), value))
+    }
+}

@@ -1,0 +1,160 @@
+//! A plan for writing, and how it is carried out.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use connect_api::{Schema, Type, Value, logical};
+use serde::Serialize;
+
+use super::{JsonSchema, is_union};
+use crate::format::{Encoder, FormatError};
+use crate::limits::check_depth;
+use crate::model;
+
+/// How the values of one schema are written.
+#[derive(Debug)]
+pub(super) struct Writing {
+    /// What null is written as: `null`, or a default.
+    null: Option<Vec<u8>>,
+    step: Step,
+}
+
+#[derive(Debug)]
+enum Step {
+    Primitive,
+    /// A decimal of this scale, as a number.
+    Numeric(i32),
+    Array(Box<Writing>),
+    Object(Box<Writing>),
+    /// A map whose keys are not all text, as an array of objects with a key and a value.
+    Pairs(Box<(Writing, Writing)>),
+    /// Each field with the text before its value: `"name":`.
+    Struct(Vec<(Vec<u8>, Writing)>),
+    Union(Vec<Writing>),
+}
+
+type Written = Result<(), FormatError>;
+
+impl Writing {
+    pub(super) fn new(
+        format: &JsonSchema,
+        schema: &Schema,
+        depth: usize,
+    ) -> Result<Writing, FormatError> {
+        check_depth(depth)?;
+        let part = |schema| Writing::new(format, schema, depth + 1);
+        let fields = || schema.fields().iter();
+        let step = match (schema.type_(), logical::decimal_scale(schema)) {
+            (_, Some(scale)) if format.numeric_decimals => Step::Numeric(scale),
+            (Type::Array, _) => Step::Array(part(model::items(schema)?)?.into()),
+            (Type::Map, _) => match (model::keys(schema)?, part(model::items(schema)?)?) {
+                (keys, values) if model::is_text(keys) => Step::Object(values.into()),
+                (keys, values) => Step::Pairs(Box::new((part(keys)?, values))),
+            },
+            (Type::Struct, _) if is_union(schema) => {
+                Step::Union(fields().map(|field| part(&field.schema)).collect::<Result<_, _>>()?)
+            }
+            (Type::Struct, _) => {
+                let key = |name: &str| format!("{}:", serde_json::json!(name)).into_bytes();
+                let fields = fields().map(|field| Ok((key(&field.name), part(&field.schema)?)));
+                Step::Struct(fields.collect::<Result<_, FormatError>>()?)
+            }
+            _ => Step::Primitive,
+        };
+        let mut writing = Writing { null: schema.is_optional().then(|| b"null".to_vec()), step };
+        let replaced = !(schema.is_optional() && format.keep_nulls);
+        if let Some(default) = schema.default_value().filter(|_| replaced) {
+            let mut text = Vec::new();
+            writing.encode(default, &mut text)?;
+            writing.null = Some(text);
+        }
+        Ok(writing)
+    }
+}
+
+impl Encoder for Writing {
+    fn encode(&self, value: &Value, out: &mut Vec<u8>) -> Written {
+        let unexpected = || FormatError::unexpected(value);
+        match (&self.step, value) {
+            (_, Value::Null) => append(out, self.null.as_ref().ok_or_else(unexpected)?),
+            (Step::Primitive, _) => primitive(value, out),
+            (Step::Numeric(scale), Value::Bytes(unscaled)) => {
+                let digits = logical::decimal_to_string(unscaled, *scale);
+                let unfit = || FormatError::data("the decimal is empty or too long");
+                append(out, digits.ok_or_else(unfit)?.as_bytes())
+            }
+            (Step::Array(item), Value::Array(items)) => {
+                list(out, *b"[]", items, |value, out| item.encode(value, out))
+            }
+            (Step::Object(item), Value::Map(pairs)) => {
+                list(out, *b"{}", pairs, |(key, value), out| {
+                    let Value::String(_) = key else { return Err(FormatError::unexpected(key)) };
+                    primitive(key, out)?;
+                    out.push(b':');
+                    item.encode(value, out)
+                })
+            }
+            (Step::Pairs(pair), Value::Map(pairs)) => {
+                list(out, *b"[]", pairs, |(key, value), out| {
+                    append(out, b"{\"key\":")?;
+                    pair.0.encode(key, out)?;
+                    append(out, b",\"value\":")?;
+                    pair.1.encode(value, out)?;
+                    append(out, b"}")
+                })
+            }
+            (Step::Struct(fields), Value::Struct(record)) => {
+                let fields = fields.iter().zip(record.values()).zip(record.schema().fields());
+                list(out, *b"{}", fields, |(((key, writing), value), field), out| {
+                    append(out, key)?;
+                    writing.encode(value, out).map_err(|error| error.in_field(&field.name))
+                })
+            }
+            (Step::Union(members), Value::Struct(union)) => match model::member(union) {
+                Some((at, value)) => members.get(at).ok_or_else(unexpected)?.encode(value, out),
+                None => self.encode(&Value::Null, out),
+            },
+            _ => Err(unexpected()),
+        }
+    }
+}
+
+fn primitive(value: &Value, out: &mut Vec<u8>) -> Written {
+    match value {
+        Value::Boolean(flag) => put(flag, out),
+        Value::String(text) => put(text.as_str(), out),
+        Value::Bytes(bytes) => put(&STANDARD.encode(bytes), out),
+        Value::Float32(number) if number.is_finite() => put(number, out),
+        Value::Float64(number) if number.is_finite() => put(number, out),
+        Value::Float32(number) => primitive(&Value::Float64((*number).into()), out),
+        // JSON has no such numbers. Java writes them as these strings.
+        Value::Float64(number) if number.is_nan() => put("NaN", out),
+        Value::Float64(number) => put(if *number > 0.0 { "Infinity" } else { "-Infinity" }, out),
+        _ => put(&model::as_integer(value).ok_or_else(|| FormatError::unexpected(value))?, out),
+    }
+}
+
+fn put(value: &(impl Serialize + ?Sized), out: &mut Vec<u8>) -> Written {
+    serde_json::to_writer(out, value).map_err(FormatError::data)
+}
+
+fn list<T>(
+    out: &mut Vec<u8>,
+    [open, close]: [u8; 2],
+    items: impl IntoIterator<Item = T>,
+    mut item: impl FnMut(T, &mut Vec<u8>) -> Written,
+) -> Written {
+    out.push(open);
+    for (at, one) in items.into_iter().enumerate() {
+        if at > 0 {
+            out.push(b',');
+        }
+        item(one, out)?;
+    }
+    out.push(close);
+    Ok(())
+}
+
+fn append(out: &mut Vec<u8>, text: &[u8]) -> Written {
+    out.extend_from_slice(text);
+    Ok(())
+}

@@ -1,0 +1,164 @@
+//! From a JSON Schema to the shape of Connect's schema, and the plan for reading its values.
+
+use connect_api::{SchemaBuilder, Type};
+use serde_json::Value as Json;
+
+use super::annotate::{Place, annotate, primitive};
+use super::decode::{Reading, Step};
+use super::documents::{Documents, Part};
+use super::{JsonSchema, UNION};
+use crate::format::{Definition, FormatError};
+use crate::limits::Visited;
+
+pub(super) fn interpret(
+    format: &JsonSchema,
+    definition: &Definition,
+    version: Option<i32>,
+) -> Result<Reading, FormatError> {
+    let documents = &Documents::parse(definition)?;
+    let mut walk = Interpreter { format, documents, path: Vec::new(), visited: Visited::default() };
+    walk.any(documents.root(), Place { version, ..Place::default() })
+}
+
+struct Interpreter<'a> {
+    format: &'a JsonSchema,
+    documents: &'a Documents,
+    /// The schemas that enclose the one in hand.
+    path: Vec<&'a Json>,
+    visited: Visited,
+}
+
+/// A name, its schema, and whether it is required.
+type Property<'a> = (&'a str, Part<'a>, bool);
+/// A member of a union, and one of its types if it lists several.
+type Member<'a> = (Part<'a>, Option<&'a str>);
+type Read<T = Reading> = Result<T, FormatError>;
+
+impl<'a> Interpreter<'a> {
+    fn any(&mut self, part: Part<'a>, place: Place) -> Read {
+        if self.path.iter().any(|outer| std::ptr::eq(*outer, part.json)) {
+            return Err(FormatError::recursive(
+                part.json["title"].as_str().unwrap_or("the schema"),
+            ));
+        }
+        self.visited.enter(self.path.len())?;
+        self.path.push(part.json);
+        let reading = self.choose(part, place);
+        self.path.pop();
+        reading
+    }
+
+    fn choose(&mut self, part: Part<'a>, place: Place) -> Read {
+        if let Some(target) = self.documents.follow(part)? {
+            return self.any(target, place);
+        }
+        if let Some(types) = part.json["type"].as_array() {
+            return self.union(part, types.iter().map(|t| (part, t.as_str())).collect(), place);
+        }
+        if !self.properties(part, 0)?.is_empty() {
+            return self.typed(part, Some("object"), place);
+        }
+        let members = [part.list("oneOf"), part.list("anyOf")].concat();
+        match (part.json["type"].as_str(), part.list("allOf").first()) {
+            (None | Some("object"), _) if !members.is_empty() => {
+                self.union(part, members.into_iter().map(|member| (member, None)).collect(), place)
+            }
+            (None, Some(first)) => self.any(*first, place),
+            (type_, _) => self.typed(part, type_, place),
+        }
+    }
+
+    fn typed(&mut self, part: Part<'a>, type_: Option<&str>, place: Place) -> Read {
+        let json = part.json;
+        let is_map = json["connect.type"] == "map";
+        let mut inner = |json| self.any(part.inner(json), Place::default());
+        let (builder, step) = match type_ {
+            Some("array") if is_map => {
+                let pair = &json["items"]["properties"];
+                let (key, value) = (inner(&pair["key"])?, inner(&pair["value"])?);
+                let builder = SchemaBuilder::map(key.schema.clone(), value.schema.clone());
+                (builder, Step::Pairs(Box::new((key, value))))
+            }
+            Some("array") => {
+                let item = inner(&json["items"])?;
+                (SchemaBuilder::array(item.schema.clone()), Step::Array(item.into()))
+            }
+            // As a struct, an object that only has a type for any property would lose them all.
+            Some("object")
+                if is_map
+                    || (json["additionalProperties"].is_object()
+                        && json["properties"].is_null()) =>
+            {
+                let value = inner(&json["additionalProperties"])?;
+                let keys = SchemaBuilder::new(Type::String).build();
+                (SchemaBuilder::map(keys, value.schema.clone()), Step::Object(value.into()))
+            }
+            Some("object") => self.structure(part)?,
+            _ => (primitive(json, type_)?, Step::Primitive),
+        };
+        annotate(self.format, json, place, (builder, step), &mut self.visited)
+    }
+
+    fn structure(&mut self, part: Part<'a>) -> Read<(SchemaBuilder, Step)> {
+        let mut properties = self.properties(part, 0)?;
+        properties
+            .sort_by_key(|(_, part, _)| part.json["connect.index"].as_u64().unwrap_or(u64::MAX));
+        let (mut builder, mut fields) = (SchemaBuilder::structure(), Vec::new());
+        let mut places = std::collections::HashMap::new();
+        for (name, part, required) in properties {
+            if places.contains_key(name) {
+                continue;
+            }
+            self.visited.add_text(name.len())?;
+            let optional = !required && self.format.optional_unless_required;
+            let reading = self.any(part, Place { optional, ..Place::default() });
+            let reading = reading.map_err(|error| error.in_field(name))?;
+            builder = builder.field(name, reading.schema.clone());
+            places.insert(name.to_owned(), fields.len());
+            fields.push(reading);
+        }
+        Ok((builder, Step::Struct { fields, places }))
+    }
+
+    /// Its own, and those of `allOf`.
+    fn properties(&mut self, part: Part<'a>, depth: usize) -> Read<Vec<Property<'a>>> {
+        let required = part.list("required");
+        let required: std::collections::HashSet<_> =
+            required.iter().map(|r| r.json.as_str()).collect();
+        let own = part.json["properties"].as_object().into_iter().flatten();
+        let own =
+            own.map(|(name, json)| (&**name, part.inner(json), required.contains(&Some(name))));
+        let mut all: Vec<Property<'a>> = own.collect();
+        self.visited.add((all.len() + required.len()) / 8)?;
+        for other in part.list("allOf").into_iter().chain(self.documents.follow(part)?) {
+            self.visited.enter(depth)?;
+            all.extend(self.properties(other, depth + 1)?);
+        }
+        Ok(all)
+    }
+
+    fn union(&mut self, part: Part<'a>, mut members: Vec<Member<'a>>, place: Place) -> Read {
+        let count = members.len();
+        self.visited.add(count)?;
+        members.retain(|(part, type_)| type_.or(part.json["type"].as_str()) != Some("null"));
+        let nullable = members.len() < count;
+        let place = Place { optional: place.optional || nullable, ..place };
+        let flat = members.len() == 1 && (nullable || self.format.flatten_unions);
+        let inner = if flat { place } else { Place { optional: true, ..Place::default() } };
+        let mut readings = Vec::new();
+        for member in members {
+            readings.push(match member {
+                (part, None) => self.any(part, inner)?,
+                (part, type_) => self.typed(part, type_, Place { no_default: true, ..inner })?,
+            });
+        }
+        if let Some(only) = readings.pop_if(|_| flat) {
+            return Ok(only);
+        }
+        let mut builder = SchemaBuilder::structure();
+        for (at, member) in readings.iter().enumerate() {
+            builder = builder.field(format!("{UNION}.field.{at}"), member.schema.clone());
+        }
+        annotate(self.format, part.json, place, (builder, Step::Union(readings)), &mut self.visited)
+    }
+}

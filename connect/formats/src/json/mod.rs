@@ -1,0 +1,100 @@
+//! JSON with a JSON Schema, with the mapping of schemas that Confluent's converter has.
+//!
+//! | from | to | file |
+//! |---|---|---|
+//! | Connect's schema | text | `describe` |
+//! | Connect's schema | a plan for writing | `encode`; `holds` compares it with somebody else's schema |
+//! | text | Connect's schema and a plan for reading | `documents`, `interpret`, `annotate`, `decode`, `primitives`, `text` |
+//!
+//! A schema gives values their types. Its other conditions, such as `minimum` or `pattern`, are not checked.
+
+mod annotate;
+mod decode;
+mod describe;
+mod documents;
+mod encode;
+mod holds;
+mod interpret;
+mod primitives;
+mod text;
+
+use connect_api::{Schema, Type};
+
+use crate::format::{Decoder, Definition, Encoder, Fit, Format, FormatError};
+
+/// The beginning of the names and parameters that this mapping makes up.
+const NAMESPACE: &str = "io.confluent.connect.json";
+/// The name of a struct that stands for a union.
+const UNION: &str = "io.confluent.connect.json.OneOf";
+/// The parameter of a string that stands for an enum.
+const ENUM: &str = "io.confluent.connect.json.Enum";
+
+/// The format, and how it maps schemas. The defaults are Confluent's.
+#[derive(Clone, Copy, Debug)]
+pub struct JsonSchema {
+    /// Decimals are written as numbers instead of Base64.
+    pub numeric_decimals: bool,
+    /// The schemas of structs allow further properties.
+    pub additional_properties: bool,
+    /// Properties that are not `required` are read as optional fields.
+    pub optional_unless_required: bool,
+    /// Null in an optional field stays null even if the field has a default.
+    pub keep_nulls: bool,
+    /// A union of one type is read as that type.
+    pub flatten_unions: bool,
+}
+
+impl Default for JsonSchema {
+    fn default() -> JsonSchema {
+        JsonSchema {
+            numeric_decimals: false,
+            additional_properties: true,
+            optional_unless_required: false,
+            keep_nulls: false,
+            flatten_unions: true,
+        }
+    }
+}
+
+impl Format for JsonSchema {
+    fn schema_type(&self) -> &'static str {
+        "JSON"
+    }
+
+    fn describe(&self, schema: Option<&Schema>) -> Result<String, FormatError> {
+        Ok(describe::describe(self, crate::model::required(schema)?)?.to_string())
+    }
+
+    fn record_name(&self, definition: &Definition) -> Option<String> {
+        let root: serde_json::Value = serde_json::from_str(&definition.text).ok()?;
+        // The second is where an optional struct has its title.
+        Some(root["title"].as_str().or(root["oneOf"][1]["title"].as_str())?.to_owned())
+    }
+
+    fn encoder(
+        &self,
+        schema: Option<&Schema>,
+        target: &Definition,
+        fit: Fit,
+    ) -> Result<Box<dyn Encoder>, FormatError> {
+        let schema = crate::model::required(schema)?;
+        let writing = encode::Writing::new(self, schema, 0)?;
+        if fit == Fit::Strict {
+            let reader = JsonSchema { optional_unless_required: true, ..*self };
+            holds::holds(&interpret::interpret(&reader, target, None)?.schema, schema)?;
+        }
+        Ok(Box::new(writing))
+    }
+
+    fn decoder(
+        &self,
+        definition: &Definition,
+        version: Option<i32>,
+    ) -> Result<Box<dyn Decoder>, FormatError> {
+        Ok(Box::new(interpret::interpret(self, definition, version)?))
+    }
+}
+
+fn is_union(schema: &Schema) -> bool {
+    schema.type_() == Type::Struct && schema.name() == Some(UNION)
+}

@@ -1,0 +1,81 @@
+//! Numbers, strings and bytes from their JSON.
+
+use std::borrow::Cow;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
+use connect_api::{Type, Value, logical};
+use protocol::Str;
+
+use super::text::{BOOLEAN, NUMBER, Text};
+use crate::format::FormatError;
+use crate::limits::Allowance;
+use crate::model;
+
+/// Up to here, a float of 64 bits is exact for every integer.
+const MAX_EXACT_INTEGER: f64 = (1u64 << 53) as f64;
+
+/// The bytes that every [`Text`] of a record is a part of.
+pub(super) struct Payload<'a> {
+    bytes: &'a Bytes,
+    pub(super) allowance: Allowance,
+}
+
+impl Payload<'_> {
+    pub(super) fn new(bytes: &Bytes) -> Payload<'_> {
+        Payload { bytes, allowance: Allowance::for_bytes(bytes.len()) }
+    }
+
+    pub(super) fn primitive(
+        &self,
+        type_: Type,
+        scale: Option<i32>,
+        text: Text<'_>,
+    ) -> Result<Value, FormatError> {
+        match (type_, scale) {
+            (Type::Boolean, _) => Ok(Value::Boolean(text.expect(BOOLEAN)? == "true")),
+            (Type::String, _) => self.string(text),
+            (Type::Bytes, Some(scale)) if text.kind() == NUMBER => self.decimal(text.0, scale),
+            (Type::Bytes, _) => match STANDARD.decode(&*text.string()?) {
+                Ok(bytes) => Ok(Value::Bytes(bytes.into())),
+                Err(_) => Err(FormatError::data("the string is not Base64")),
+            },
+            (Type::Float32, _) => float(text).map(Value::Float32),
+            (Type::Float64, _) => float(text).map(Value::Float64),
+            _ => model::integer(type_, integer(text.expect(NUMBER)?)?),
+        }
+    }
+
+    pub(super) fn string(&self, text: Text<'_>) -> Result<Value, FormatError> {
+        Ok(Value::String(match text.string()? {
+            Cow::Borrowed(plain) => {
+                Str::from_utf8(self.bytes.slice_ref(plain.as_bytes())).map_err(FormatError::data)?
+            }
+            Cow::Owned(unescaped) => unescaped.into(),
+        }))
+    }
+
+    fn decimal(&self, digits: &str, scale: i32) -> Result<Value, FormatError> {
+        let unfit = || FormatError::data(format!("the number is no decimal of scale {scale}"));
+        let unscaled = logical::decimal_from_str(digits, scale).ok_or_else(unfit)?;
+        // `1e4000` is short, and the work for it grows with the square of its digits.
+        self.allowance.take(unscaled.len() * unscaled.len() / 64)?;
+        Ok(Value::Bytes(unscaled.into()))
+    }
+}
+
+/// JSON Schema counts `1.0` and `1e3` as integers.
+fn integer(digits: &str) -> Result<i64, FormatError> {
+    let whole = |number: &f64| number.fract() == 0.0 && number.abs() < MAX_EXACT_INTEGER;
+    let number = digits.parse().ok().or_else(|| Some(digits.parse().ok().filter(whole)? as i64));
+    number.ok_or_else(|| FormatError::data("the number is no integer of 64 bits"))
+}
+
+fn float<T: std::str::FromStr>(text: Text<'_>) -> Result<T, FormatError> {
+    let digits = match text.0 {
+        "\"NaN\"" | "\"Infinity\"" | "\"-Infinity\"" => text.0.trim_matches('"'),
+        _ => text.expect(NUMBER)?,
+    };
+    digits.parse().map_err(|_| FormatError::data("the number is malformed"))
+}

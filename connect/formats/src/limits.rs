@@ -1,0 +1,65 @@
+//! How large and deep schemas and values may be.
+
+use crate::format::FormatError;
+
+/// Levels of a schema or a value. Code that walks them recurses.
+pub const MAX_DEPTH: usize = 64;
+
+/// Types in a schema. A named type counts each time it is used, because a short text can use one a billion times.
+pub const MAX_TYPES: usize = 100_000;
+
+/// Values that a record may hold however short it is. Some values take no bytes, so its length alone is no limit.
+pub const FREE_VALUES: usize = 100_000;
+
+/// Further values that a record may hold for each of its bytes.
+pub const VALUES_PER_BYTE: usize = 4;
+
+pub(crate) fn check_depth(depth: usize) -> Result<(), FormatError> {
+    if depth > MAX_DEPTH {
+        return Err(FormatError::data(format!("it is nested more than {MAX_DEPTH} levels deep")));
+    }
+    Ok(())
+}
+
+/// Counts the types that a walk through a schema has visited.
+#[derive(Debug, Default)]
+pub(crate) struct Visited(usize);
+
+impl Visited {
+    pub(crate) fn enter(&mut self, depth: usize) -> Result<(), FormatError> {
+        self.add(1)?;
+        check_depth(depth)
+    }
+
+    /// Counts what is copied with a type, such as the symbols of an enum.
+    pub(crate) fn add(&mut self, types: usize) -> Result<(), FormatError> {
+        self.0 = self.0.saturating_add(types);
+        if self.0 > MAX_TYPES {
+            return Err(FormatError::schema(format!("the schema has more than {MAX_TYPES} types")));
+        }
+        Ok(())
+    }
+
+    /// Counts text that is copied with a type: 256 bytes take about the memory of a type.
+    pub(crate) fn add_text(&mut self, bytes: usize) -> Result<(), FormatError> {
+        self.add(bytes / 256)
+    }
+}
+
+/// Counts down the values that one record may still hold.
+#[derive(Debug)]
+pub(crate) struct Allowance(std::cell::Cell<usize>);
+
+impl Allowance {
+    pub(crate) fn for_bytes(length: usize) -> Allowance {
+        Allowance(length.saturating_mul(VALUES_PER_BYTE).saturating_add(FREE_VALUES).into())
+    }
+
+    pub(crate) fn take(&self, values: usize) -> Result<(), FormatError> {
+        let Some(left) = self.0.get().checked_sub(values) else {
+            return Err(FormatError::data("the record has too many values for its length"));
+        };
+        self.0.set(left);
+        Ok(())
+    }
+}

@@ -1,0 +1,170 @@
+//! The questions that readers and writers ask a registry.
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value as Json, json};
+
+use super::endpoint::subject_path;
+use super::transport::Transport;
+use super::{Endpoint, Patience, RegistryError};
+use crate::format::Definition;
+use crate::wire::SchemaId;
+
+/// How many schemas one may refer to, directly or not.
+pub const MAX_REFERENCES: usize = 100;
+
+/// A schema from a registry, with all that it refers to.
+#[derive(Clone, Debug)]
+pub struct Registered {
+    pub definition: Definition,
+    references: Vec<Reference>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+struct Reference {
+    name: String,
+    subject: String,
+    version: i32,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Stored {
+    id: Option<i32>,
+    schema: String,
+    schema_type: Option<String>,
+    references: Option<Vec<Reference>>,
+    rule_set: Option<serde_json::Map<String, Json>>,
+}
+
+#[derive(Deserialize)]
+struct Identified {
+    id: i32,
+}
+
+#[derive(Deserialize)]
+struct Versioned {
+    version: i32,
+}
+
+/// A client for the schemas of one language. Every method fails with a [`RegistryError`].
+#[derive(Debug)]
+pub struct RegistryClient {
+    transport: Transport,
+    schema_type: &'static str,
+}
+
+impl RegistryClient {
+    /// `endpoints` are instances of one registry; there has to be one. Nothing is asked yet.
+    pub fn new(
+        endpoints: Vec<Endpoint>,
+        patience: Patience,
+        schema_type: &'static str,
+    ) -> Result<RegistryClient, RegistryError> {
+        Ok(RegistryClient { transport: Transport::new(endpoints, patience)?, schema_type })
+    }
+
+    /// The id of a schema, which becomes the subject's next version unless the subject has it.
+    pub async fn register(
+        &self,
+        subject: &str,
+        text: &str,
+        normalize: bool,
+    ) -> Result<i32, RegistryError> {
+        self.id(format!("{}/versions?normalize={normalize}", subject_path(subject)?), text).await
+    }
+
+    /// The id of a schema that the subject has.
+    pub async fn look_up(
+        &self,
+        subject: &str,
+        text: &str,
+        normalize: bool,
+    ) -> Result<i32, RegistryError> {
+        self.id(format!("{}?normalize={normalize}", subject_path(subject)?), text).await
+    }
+
+    /// The subject's last version, and its id.
+    pub async fn latest(&self, subject: &str) -> Result<(i32, Registered), RegistryError> {
+        let path = format!("{}/versions/latest", subject_path(subject)?);
+        let stored: Stored = self.transport.ask(&path, None).await?;
+        let no_id = || RegistryError::Unusable("the registry's answer has no id".to_owned());
+        Ok((stored.id.ok_or_else(no_id)?, self.complete(stored).await?))
+    }
+
+    pub async fn schema(&self, id: SchemaId) -> Result<Registered, RegistryError> {
+        let path = match id {
+            SchemaId::Id(_) => format!("/schemas/ids/{id}"),
+            SchemaId::Guid(_) => format!("/schemas/guids/{id}"),
+        };
+        self.complete(self.transport.ask(&path, None).await?).await
+    }
+
+    /// Which version of a subject a schema is. None when the subject does not have it or may not be read,
+    /// as with records that were copied from another topic.
+    pub async fn version(
+        &self,
+        subject: &str,
+        schema: &Registered,
+    ) -> Result<Option<i32>, RegistryError> {
+        let path = format!("{}?deleted=true", subject_path(subject)?);
+        let body = self.body(&schema.definition.text, &schema.references);
+        match self.transport.ask(&path, Some(&body)).await {
+            Ok(Versioned { version }) => Ok(Some(version)),
+            Err(RegistryError::Refused { .. }) => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    async fn id(&self, path: String, text: &str) -> Result<i32, RegistryError> {
+        let Identified { id } = self.transport.ask(&path, Some(&self.body(text, &[]))).await?;
+        Ok(id)
+    }
+
+    fn body(&self, text: &str, references: &[Reference]) -> Json {
+        json!({ "schema": text, "schemaType": self.schema_type, "references": references })
+    }
+
+    async fn complete(&self, stored: Stored) -> Result<Registered, RegistryError> {
+        let found = stored.schema_type.as_deref().unwrap_or("AVRO");
+        if found != self.schema_type {
+            return Err(RegistryError::Unusable(format!(
+                "the schema is of type {found}, not {}; use the converter for {found}",
+                self.schema_type
+            )));
+        }
+        // A rule may say that a field is encrypted, so to ignore it would be worse than to fail.
+        let mut rules = stored.rule_set.iter().flat_map(|set| set.values());
+        if rules.any(|rules| rules.as_array().is_some_and(|rules| !rules.is_empty())) {
+            let why = "the schema has a rule set, and rules are not supported";
+            return Err(RegistryError::Unusable(why.to_owned()));
+        }
+        let references = stored.references.unwrap_or_default();
+        let mut imports = Vec::new();
+        self.import(&references, &mut Vec::new(), &mut imports).await?;
+        Ok(Registered { definition: Definition { text: stored.schema, imports }, references })
+    }
+
+    async fn import(
+        &self,
+        references: &[Reference],
+        seen: &mut Vec<Reference>,
+        imports: &mut Vec<(String, String)>,
+    ) -> Result<(), RegistryError> {
+        for reference in references {
+            if seen.contains(reference) {
+                continue;
+            }
+            if seen.len() == MAX_REFERENCES {
+                let why = format!("the schema refers to more than {MAX_REFERENCES} others");
+                return Err(RegistryError::Unusable(why));
+            }
+            seen.push(reference.clone());
+            let Reference { name, subject, version } = reference;
+            let path = format!("{}/versions/{version}?deleted=true", subject_path(subject)?);
+            let stored: Stored = self.transport.ask(&path, None).await?;
+            Box::pin(self.import(&stored.references.unwrap_or_default(), seen, imports)).await?;
+            imports.push((name.clone(), stored.schema));
+        }
+        Ok(())
+    }
+}

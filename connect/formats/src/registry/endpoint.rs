@@ -1,0 +1,109 @@
+//! Where a registry is, and who asks it.
+
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use reqwest::Url;
+
+use super::RegistryError;
+
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
+
+/// A user and a password for basic authentication. `Debug` shows neither.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Credentials {
+    pub(super) user: String,
+    pub(super) password: String,
+}
+
+impl Credentials {
+    /// From `user:password`.
+    pub fn parse(user_info: &str) -> Option<Credentials> {
+        let (user, password) = user_info.split_once(':')?;
+        Some(Credentials { user: user.to_owned(), password: password.to_owned() })
+    }
+}
+
+impl std::fmt::Debug for Credentials {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("[hidden]")
+    }
+}
+
+/// One instance of a registry.
+#[derive(Clone, Debug)]
+pub struct Endpoint {
+    /// Without credentials, so that messages can show it, and without a slash at the end.
+    pub(super) url: String,
+    pub(super) credentials: Option<Credentials>,
+}
+
+impl Endpoint {
+    /// From a URL, which may hold a user and a password.
+    ///
+    /// # Errors
+    /// When it is no `http` URL. The error does not repeat it.
+    pub fn parse(text: &str) -> Result<Endpoint, RegistryError> {
+        let malformed = || {
+            let form = "a URL must look like http://host:8081, \
+                        with special characters in a password percent-encoded";
+            RegistryError::Unusable(form.to_owned())
+        };
+        let mut url = Url::parse(text).map_err(|_| malformed())?;
+        if url.scheme() == "https" {
+            let why = "https is not supported; use an http URL, or a proxy that adds TLS";
+            return Err(RegistryError::Unusable(why.to_owned()));
+        }
+        // A password with `/`, `?` or `#` in it would end up in these parts, which messages show.
+        let stray = url.path().contains('@') || url.query().is_some() || url.fragment().is_some();
+        if url.scheme() != "http" || stray {
+            return Err(malformed());
+        }
+        let decode = |text| percent_decode_str(text).decode_utf8_lossy().into_owned();
+        let credentials = (!url.username().is_empty() || url.password().is_some()).then(|| {
+            let password = decode(url.password().unwrap_or_default());
+            Credentials { user: decode(url.username()), password }
+        });
+        url.set_username("").and_then(|()| url.set_password(None)).map_err(|()| malformed())?;
+        Ok(Endpoint { url: url.as_str().trim_end_matches('/').to_owned(), credentials })
+    }
+
+    /// The same instance with other credentials than its URL had.
+    #[must_use]
+    pub fn with_credentials(self, credentials: Credentials) -> Endpoint {
+        Endpoint { credentials: Some(credentials), ..self }
+    }
+}
+
+/// The path of a subject, whatever characters its name has.
+pub(super) fn subject_path(subject: &str) -> Result<String, RegistryError> {
+    // These would lead to another path, however they are encoded.
+    if matches!(subject, "" | "." | "..") {
+        return Err(RegistryError::Unusable(format!("\"{subject}\" cannot be a subject")));
+    }
+    Ok(format!("/subjects/{}", utf8_percent_encode(subject, ESCAPED)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn credentials_are_taken_out_of_a_url() {
+        let endpoint = Endpoint::parse("HTTP://me:s3%2Fcret@registry:8081/api/").unwrap();
+        assert_eq!(endpoint.url, "http://registry:8081/api");
+        assert_eq!(endpoint.credentials, Credentials::parse("me:s3/cret"));
+        assert!(!format!("{endpoint:?}").contains("cret"));
+    }
+
+    #[test]
+    fn a_wrong_url_is_not_repeated() {
+        for url in ["me:cret@a", "http://me:1/cret@a", "http://me:1#cret@a", "https://me:cret@a"] {
+            assert!(!Endpoint::parse(url).unwrap_err().to_string().contains("cret"), "{url}");
+        }
+    }
+
+    #[test]
+    fn a_subject_is_one_segment() {
+        assert_eq!(subject_path("a/b c?%č").unwrap(), "/subjects/a%2Fb%20c%3F%25%C4%8D");
+        assert!(subject_path("..").is_err());
+    }
+}

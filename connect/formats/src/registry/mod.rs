@@ -1,0 +1,22 @@
+//! A client of a schema registry's REST API. It keeps no answers: its users keep what they compile from them.
+
+mod client;
+mod endpoint;
+mod transport;
+
+pub use client::{MAX_REFERENCES, Registered, RegistryClient};
+pub use endpoint::{Credentials, Endpoint};
+pub use transport::{MAX_ANSWER_BYTES, Patience};
+
+/// Why a registry gave no schema or id.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum RegistryError {
+    /// No instance answered, or each said that it cannot now. Only this error may pass by itself.
+    #[error("the schema registry at {url} is not available: {why}")]
+    Unavailable { url: String, why: String },
+    #[error("the schema registry answered with status {status}: {message}")]
+    Refused { status: u16, message: String },
+    /// The question cannot be asked, or the answer cannot be used.
+    #[error("{0}")]
+    Unusable(String),
+}

@@ -1,0 +1,111 @@
+//! How a record says which schema it has.
+//!
+//! | version | bytes |
+//! |---|---|
+//! | 0 | `0x00`, the schema's id in 4 bytes, big-endian |
+//! | 1 | `0x01`, the schema's GUID in 16 bytes |
+//!
+//! These bytes come before the payload, or are the value of a header.
+
+use std::fmt;
+
+use bytes::Bytes;
+use connect_api::Role;
+use connect_api::converter::RawHeader;
+use serde::{Deserialize, Serialize};
+
+/// What a registry knows a schema by.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SchemaId {
+    Id(i32),
+    Guid([u8; 16]),
+}
+
+impl fmt::Display for SchemaId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            SchemaId::Id(id) => id.fmt(f),
+            SchemaId::Guid(bytes) => bytes.iter().enumerate().try_for_each(|(at, byte)| {
+                write!(f, "{}{byte:02x}", if matches!(at, 4 | 6 | 8 | 10) { "-" } else { "" })
+            }),
+        }
+    }
+}
+
+/// Why bytes name no schema.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum WireError {
+    #[error(
+        "unknown magic byte {0:#04x}: the record was not written with a schema registry; \
+         use the converter that matches its producer"
+    )]
+    Magic(u8),
+    #[error("{0} bytes are too few to hold the id of a schema")]
+    Short(usize),
+}
+
+/// What comes before a payload, in version 0.
+pub fn prefix(id: i32) -> [u8; 5] {
+    let [a, b, c, d] = id.to_be_bytes();
+    [0, a, b, c, d]
+}
+
+/// The schema and the payload of a key or value. The last header that names a schema counts before a prefix.
+///
+/// # Errors
+/// When neither names a schema.
+pub fn split(
+    role: Role,
+    headers: &[RawHeader],
+    bytes: &Bytes,
+) -> Result<(SchemaId, Bytes), WireError> {
+    match headers.iter().rfind(|(name, _)| *name == header_name(role)) {
+        Some((_, Some(header))) => Ok((read_id(header)?.0, bytes.clone())),
+        _ => read_id(bytes).map(|(id, length)| (id, bytes.slice(length..))),
+    }
+}
+
+/// The header that may name the schema of a key or value.
+pub fn header_name(role: Role) -> &'static str {
+    match role {
+        Role::Key => "__key_schema_id",
+        Role::Value => "__value_schema_id",
+    }
+}
+
+fn read_id(bytes: &[u8]) -> Result<(SchemaId, usize), WireError> {
+    let read = match bytes {
+        [] => None,
+        [0, rest @ ..] => rest.first_chunk().map(|id| (SchemaId::Id(i32::from_be_bytes(*id)), 5)),
+        [1, rest @ ..] => rest.first_chunk().map(|guid| (SchemaId::Guid(*guid), 17)),
+        [magic, ..] => return Err(WireError::Magic(*magic)),
+    };
+    read.ok_or(WireError::Short(bytes.len()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn value(headers: &[RawHeader], bytes: &[u8]) -> Result<(String, Bytes), WireError> {
+        let (id, payload) = split(Role::Value, headers, &Bytes::copy_from_slice(bytes))?;
+        Ok((id.to_string(), payload))
+    }
+
+    #[test]
+    fn both_versions_are_read() {
+        assert_eq!(value(&[], b"\0\0\0\x01\x02ab"), Ok(("258".into(), "ab".into())));
+        let guid = "30313233-3435-3637-3839-616263646566";
+        assert_eq!(value(&[], b"\x010123456789abcdefxy"), Ok((guid.into(), "xy".into())));
+        assert_eq!(value(&[], b"{}"), Err(WireError::Magic(b'{')));
+        assert_eq!(value(&[], b"\0\0\0\0"), Err(WireError::Short(4)));
+        assert_eq!(value(&[], b""), Err(WireError::Short(0)));
+    }
+
+    #[test]
+    fn the_last_header_of_the_role_counts() {
+        let header = |role, id| (header_name(role).into(), Some(prefix(id).to_vec().into()));
+        let headers = [header(Role::Value, 1), header(Role::Value, 2), header(Role::Key, 3)];
+        assert_eq!(value(&headers, b"ab"), Ok(("2".into(), "ab".into())));
+    }
+}
