@@ -111,6 +111,15 @@ impl FormatError {
         FormatError::InField(name.to_owned(), Box::new(self))
     }
 
+    #[cold]
+    pub(crate) fn ended() -> FormatError {
+        FormatError::data("the bytes end before the value does")
+    }
+
+    pub(crate) fn name_taken(name: &str) -> FormatError {
+        FormatError::Schema(format!("two different types are called {name}; rename one"))
+    }
+
     pub(crate) fn recursive(name: &str) -> FormatError {
         FormatError::Schema(format!(
             "{name} contains itself, and Connect's schemas cannot; \

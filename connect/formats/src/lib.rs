@@ -3,7 +3,7 @@
 //! * [`wire`]: how a record says which schema it has.
 //! * [`registry`]: a client of the registry's REST API.
 //! * [`subject`]: under which name a schema is registered.
-//! * [`format`]: what a format does. [`avro`] and [`json`] are formats.
+//! * [`format`]: what a format does. [`avro`], [`json`] and [`protobuf`] are formats.
 //! * [`plugins`]: each format as a converter.
 //!
 //! The crate must not know the worker or the registry's insides. Only `converter` knows plugins and their configuration.
@@ -16,11 +16,14 @@
 pub mod avro;
 mod converter;
 pub mod format;
+mod identifier;
 pub mod json;
 pub mod limits;
 mod model;
+pub mod protobuf;
 pub mod registry;
 pub mod subject;
+mod varint;
 pub mod wire;
 
 pub use converter::plugins;

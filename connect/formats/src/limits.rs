@@ -55,6 +55,11 @@ impl Allowance {
         Allowance(length.saturating_mul(VALUES_PER_BYTE).saturating_add(FREE_VALUES).into())
     }
 
+    /// `1e4000` is short, and the work for it grows with the square of its digits.
+    pub(crate) fn take_for_decimal(&self, bytes: usize) -> Result<(), FormatError> {
+        self.take(bytes * bytes / 64)
+    }
+
     pub(crate) fn take(&self, values: usize) -> Result<(), FormatError> {
         let Some(left) = self.0.get().checked_sub(values) else {
             return Err(FormatError::data("the record has too many values for its length"));

@@ -5,6 +5,9 @@ use serde_json::{Map, Value as Json};
 
 use crate::format::FormatError;
 
+/// The parameter of a decimal that says how many digits it may have.
+pub(crate) const PRECISION: &str = "connect.decimal.precision";
+
 /// The schema of an array's items or of a map's values.
 pub(crate) fn items(schema: &Schema) -> Result<&Schema, FormatError> {
     schema.value_schema().ok_or_else(|| FormatError::schema("the type of the items is missing"))

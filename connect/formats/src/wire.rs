@@ -60,7 +60,11 @@ pub fn split(
     bytes: &Bytes,
 ) -> Result<(SchemaId, Bytes), WireError> {
     match headers.iter().rfind(|(name, _)| *name == header_name(role)) {
-        Some((_, Some(header))) => Ok((read_id(header)?.0, bytes.clone())),
+        Some((_, Some(header))) => read_id(header).map(|(id, length)| match &header[length..] {
+            [] => (id, bytes.clone()),
+            // Protobuf's message indexes follow the id wherever that is.
+            indexes => (id, [indexes, bytes].concat().into()),
+        }),
         _ => read_id(bytes).map(|(id, length)| (id, bytes.slice(length..))),
     }
 }

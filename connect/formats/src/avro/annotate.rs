@@ -10,6 +10,7 @@ use super::interpret::Interpreter;
 use super::types::{Field, Id, Kind, Node};
 use super::{defaults, names};
 use crate::format::FormatError;
+use crate::identifier;
 use crate::model;
 
 /// What the place where a type is used adds to it.
@@ -84,7 +85,7 @@ fn meta_data(node: &Node, place: Place<'_>, mut builder: SchemaBuilder) -> Schem
             }));
         }
         Kind::Enum(_) => {
-            let name = names::split(node.label()).1;
+            let name = identifier::split(node.label()).1;
             texts.push((format!("{}{name}", names::ENUM_DOC), node.text("doc")));
             texts.push((format!("{}{name}", names::ENUM_DEFAULT), node.text("default")));
         }
@@ -113,7 +114,7 @@ fn parameters(node: &Node, logical: Option<&str>, mut builder: SchemaBuilder) ->
         builder = builder.parameter(logical::SCALE, scale.to_string());
         let precision = model::int(&node.attributes, "precision");
         if let Some(precision) = precision.filter(|digits| *digits != names::DEFAULT_PRECISION) {
-            builder = builder.parameter(names::PRECISION, precision.to_string());
+            builder = builder.parameter(model::PRECISION, precision.to_string());
         }
     }
     match &node.kind {

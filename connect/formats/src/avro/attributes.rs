@@ -7,6 +7,7 @@ use serde_json::{Map, Value as Json, json};
 
 use super::{Avro, defaults, names};
 use crate::format::FormatError;
+use crate::model;
 
 /// The most bytes of a fixed that is written. A decimal is padded to that length.
 pub(super) const MAX_FIXED_BYTES: usize = 1 << 20;
@@ -17,7 +18,7 @@ pub(super) fn attributes(avro: &Avro, schema: &Schema) -> Result<Map<String, Jso
     if logical == Some("decimal") {
         let no_scale = || FormatError::schema("a decimal needs the parameter \"scale\"");
         let scale = number::<i32>(schema, logical::SCALE)?.ok_or_else(no_scale)?;
-        let precision = number(schema, names::PRECISION)?.unwrap_or(names::DEFAULT_PRECISION);
+        let precision = number(schema, model::PRECISION)?.unwrap_or(names::DEFAULT_PRECISION);
         all.extend([("scale", json!(scale)), ("precision", json!(precision))]);
     }
     if avro.meta_data {

@@ -6,17 +6,13 @@ use protocol::Str;
 
 use crate::format::FormatError;
 use crate::limits::Allowance;
+use crate::varint;
 
 /// The most items that room is made for before they were read.
 const MAX_RESERVED_ITEMS: usize = 1024;
 
 pub(super) fn put_long(out: &mut Vec<u8>, number: i64) {
-    let mut rest = ((number << 1) ^ (number >> 63)).cast_unsigned();
-    while rest >= 0x80 {
-        out.push(rest as u8 | 0x80);
-        rest >>= 7;
-    }
-    out.push(rest as u8);
+    varint::put(out, varint::zigzag(number));
 }
 
 /// A length, a count or an index.
@@ -57,22 +53,11 @@ impl<'a> Input<'a> {
     }
 
     pub(super) fn long(&mut self) -> Result<i64, FormatError> {
-        let mut zigzag = 0u64;
-        for shift in (0..64).step_by(7) {
-            let [byte] = self.array()?;
-            if shift == 63 && byte > 1 {
-                break;
-            }
-            zigzag |= u64::from(byte & 0x7f) << shift;
-            if byte < 0x80 {
-                return Ok((zigzag >> 1).cast_signed() ^ -(zigzag & 1).cast_signed());
-            }
-        }
-        Err(FormatError::data("a number has more than 64 bits"))
+        varint::take(&mut self.rest).map(varint::unzigzag)
     }
 
     pub(super) fn array<const N: usize>(&mut self) -> Result<[u8; N], FormatError> {
-        let (taken, rest) = self.rest.split_first_chunk().ok_or_else(ended)?;
+        let (taken, rest) = self.rest.split_first_chunk().ok_or_else(FormatError::ended)?;
         self.rest = rest;
         Ok(*taken)
     }
@@ -83,7 +68,7 @@ impl<'a> Input<'a> {
     }
 
     pub(super) fn fixed(&mut self, length: usize) -> Result<Bytes, FormatError> {
-        let (taken, rest) = self.rest.split_at_checked(length).ok_or_else(ended)?;
+        let (taken, rest) = self.rest.split_at_checked(length).ok_or_else(FormatError::ended)?;
         self.rest = rest;
         Ok(self.whole.slice_ref(taken))
     }
@@ -141,9 +126,4 @@ impl<'a> Input<'a> {
             }
         }
     }
-}
-
-#[cold]
-fn ended() -> FormatError {
-    FormatError::data("the bytes end before the value does")
 }

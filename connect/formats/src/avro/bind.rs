@@ -10,6 +10,7 @@ use super::matching::{label, matching};
 use super::types::{Field, Id, Kind, Types};
 use super::{Avro, defaults, names};
 use crate::format::{Encoder, Fit, FormatError};
+use crate::identifier;
 use crate::limits::Visited;
 use crate::model;
 
@@ -142,7 +143,7 @@ impl Binder<'_> {
     /// Matches fields by name or alias, as Avro's readers do.
     fn record(&mut self, schema: &Schema, fields: &[Field], depth: usize) -> Bound<Step> {
         let name =
-            |own: &str| if self.avro.scrub_names { names::scrub(own) } else { own.to_owned() };
+            |own: &str| if self.avro.scrub_names { identifier::scrub(own) } else { own.to_owned() };
         let ours: HashMap<_, _> = schema.fields().iter().map(|f| name(&f.name)).zip(0..).collect();
         let sources = fields.iter().map(|field| {
             let aliases = field.attributes.get("aliases").and_then(|aliases| aliases.as_array());

@@ -7,6 +7,7 @@ use super::binary::{put_bytes, put_items, put_long, put_size};
 use super::types::{Id, Kind, Types};
 use super::{Avro, encode, names};
 use crate::format::FormatError;
+use crate::identifier;
 use crate::limits::Visited;
 use crate::model;
 
@@ -48,7 +49,7 @@ fn value_to_json(avro: &Avro, schema: &Schema, value: &Value) -> Option<Json> {
         }
         Value::Struct(record) => {
             let fields = schema.fields().iter().zip(record.values()).map(|(field, value)| {
-                Some((names::scrub(&field.name), value_to_json(avro, &field.schema, value)?))
+                Some((identifier::scrub(&field.name), value_to_json(avro, &field.schema, value)?))
             });
             Json::Object(fields.collect::<Option<_>>()?)
         }

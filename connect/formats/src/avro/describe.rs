@@ -9,6 +9,7 @@ use super::attributes::{self, attributes, object};
 use super::named::{Defined, Use};
 use super::{Avro, defaults, names};
 use crate::format::FormatError;
+use crate::identifier;
 use crate::limits::Visited;
 use crate::model;
 
@@ -96,8 +97,11 @@ impl Describer<'_> {
         space: &str,
         body: impl FnOnce(&mut Self, &str) -> Result<Map<String, Json>, FormatError>,
     ) -> Described {
-        let (name, use_) = self.defined.name(self.avro.full_name(name)?, schema)?;
-        let (namespace, short) = names::split(&name);
+        let (name, use_) = self.defined.name(
+            identifier::dotted(name, |part| identifier::simple(part, self.avro.scrub_names))?,
+            schema,
+        )?;
+        let (namespace, short) = identifier::split(&name);
         if use_ == Use::Again {
             return Ok(json!(if namespace == space { short } else { &name }));
         }
@@ -114,7 +118,7 @@ impl Describer<'_> {
     }
 
     fn enumeration(&mut self, schema: &Schema, name: &str, space: &str) -> Described {
-        let short = names::split(name).1;
+        let short = identifier::split(name).1;
         let parameter = |prefix| json!(schema.parameters().get(&format!("{prefix}{short}")));
         let body = object([
             ("doc", parameter(names::ENUM_DOC)),
@@ -143,7 +147,7 @@ impl Describer<'_> {
         self.named(("record", name), schema, space, |walk, space| {
             let (mut fields, mut taken) = (Vec::new(), HashSet::new());
             for field in schema.fields() {
-                let name = walk.avro.name(&field.name)?;
+                let name = identifier::simple(&field.name, walk.avro.scrub_names)?;
                 let doc = schema.parameters().get(&format!("{}{}", names::FIELD_DOC, field.name));
                 let described = walk.field(&name, &field.schema, doc, space, depth);
                 fields.push(described.map_err(|error| error.in_field(&field.name))?);

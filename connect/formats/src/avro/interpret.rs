@@ -8,6 +8,7 @@ use super::decode::{Reading, Step};
 use super::types::{Field, Id, Kind, Types};
 use super::{Avro, names};
 use crate::format::FormatError;
+use crate::identifier;
 use crate::limits::Visited;
 
 pub(super) fn interpret(
@@ -130,7 +131,8 @@ impl Interpreter<'_> {
                 readings.push(None);
                 continue;
             }
-            let name = if self.avro.enhanced { node.label() } else { names::split(node.label()).1 };
+            let name =
+                if self.avro.enhanced { node.label() } else { identifier::split(node.label()).1 };
             if !members.insert(name) {
                 return Err(FormatError::schema(format!(
                     "two members of a union are called {name}; set enhanced.avro.schema.support=true"

@@ -4,6 +4,7 @@ use connect_api::{Schema, Type, logical};
 
 use super::names;
 use super::types::{Id, Kind, Types};
+use crate::identifier;
 use crate::model;
 
 /// The better comes first.
@@ -53,7 +54,7 @@ pub(super) fn matching(
         }
     }
     let Some(full_name) = node.name.as_deref() else { return Some(found) };
-    let named = |name: &str| name == full_name || name == names::split(full_name).1;
+    let named = |name: &str| name == full_name || name == identifier::split(full_name).1;
     Some(if schema.name().is_some_and(named) || member.is_some_and(named) {
         Match::SameName
     } else {

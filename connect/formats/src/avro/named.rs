@@ -32,8 +32,7 @@ impl Defined {
                 return Ok((name, Use::Again));
             }
             if !numbered {
-                let why = format!("two different types are called {name}; rename one");
-                return Err(FormatError::schema(why));
+                return Err(FormatError::name_taken(&name));
             }
             number += 1;
             name = format!("{wanted}{number}");

@@ -1,11 +1,6 @@
 //! Avro's names, and the names that Confluent's mapping gives a meaning.
 
-use std::fmt::Write;
-
 use connect_api::{Schema, Type, logical};
-
-use super::Avro;
-use crate::format::FormatError;
 
 /// The name of records whose structs have none. The second one gets a `2` after it.
 pub(super) const UNNAMED: &str = "io.confluent.connect.avro.ConnectDefault";
@@ -25,7 +20,6 @@ pub(super) const FIELD_DOC: &str = "io.confluent.connect.avro.field.doc.";
 /// Says that the default is the field's, and not the type's.
 pub(super) const FIELD_DEFAULT: &str = "io.confluent.connect.avro.field.default";
 pub(super) const FIXED_SIZE: &str = "connect.fixed.size";
-pub(super) const PRECISION: &str = "connect.decimal.precision";
 
 /// The precision of a decimal that states none.
 pub(super) const DEFAULT_PRECISION: i32 = 64;
@@ -48,52 +42,10 @@ pub(super) fn is_union(schema: &Schema) -> bool {
     schema.type_() == Type::Struct && schema.name() == Some(UNION)
 }
 
-/// The namespace, which may be empty, and the rest.
-pub(super) fn split(full_name: &str) -> (&str, &str) {
-    full_name.rsplit_once('.').unwrap_or(("", full_name))
-}
-
 pub(super) fn qualify(name: &str, namespace: &str) -> String {
     if name.contains('.') || namespace.is_empty() {
         name.trim_start_matches('.').to_owned()
     } else {
         format!("{namespace}.{name}")
     }
-}
-
-impl Avro {
-    /// The name of a field, or one part of the name of a type.
-    pub(super) fn name(&self, name: &str) -> Result<String, FormatError> {
-        let scrubbed = scrub(name);
-        if name.is_empty() {
-            Err(FormatError::schema("Avro does not allow an empty name"))
-        } else if self.scrub_names || scrubbed == name {
-            Ok(scrubbed)
-        } else {
-            Err(FormatError::schema(format!(
-                "Avro does not allow the name \"{name}\"; rename it, or set scrub.invalid.names=true"
-            )))
-        }
-    }
-
-    pub(super) fn full_name(&self, name: &str) -> Result<String, FormatError> {
-        let parts: Result<Vec<_>, _> = name.split('.').map(|part| self.name(part)).collect();
-        Ok(parts?.join("."))
-    }
-}
-
-/// Gives what Confluent's converter gives: the name as an HTML form encodes it, with `_` for each sign that is left.
-pub(super) fn scrub(name: &str) -> String {
-    let mut scrubbed = String::with_capacity(name.len());
-    if name.starts_with(|first: char| first.is_ascii_digit()) {
-        scrubbed.push('x');
-    }
-    for byte in name.bytes() {
-        match byte {
-            b'_' | b' ' | b'-' | b'.' | b'*' => scrubbed.push('_'),
-            _ if byte.is_ascii_alphanumeric() => scrubbed.push(byte.into()),
-            _ => _ = write!(scrubbed, "_{byte:02X}"),
-        }
-    }
-    scrubbed
 }

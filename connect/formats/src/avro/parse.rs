@@ -7,6 +7,7 @@ use serde_json::{Map, Value as Json};
 use super::names;
 use super::types::{Field, Id, Kind, Node, Types};
 use crate::format::{Definition, FormatError};
+use crate::identifier;
 use crate::limits::Visited;
 
 impl Types {
@@ -102,7 +103,7 @@ impl Parser {
             }
             _ => {
                 let fields = list(object, "fields")?.iter();
-                let fields = fields.map(|field| self.field(field, names::split(&name).0));
+                let fields = fields.map(|field| self.field(field, identifier::split(&name).0));
                 let fields: Vec<Field> = fields.collect::<Result<_, _>>()?;
                 text_bytes += fields.iter().map(|field| length(&field.attributes)).sum::<usize>();
                 Kind::Record(fields)

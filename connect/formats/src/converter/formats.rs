@@ -12,6 +12,7 @@ use super::{RegistryConverter, Settings, settings};
 use crate::avro::Avro;
 use crate::format::Format;
 use crate::json::JsonSchema;
+use crate::protobuf::Protobuf;
 
 /// The converters, under the names of Confluent's classes.
 pub fn plugins() -> Vec<Plugin> {
@@ -19,6 +20,7 @@ pub fn plugins() -> Vec<Plugin> {
     vec![
         plugin("io.confluent.connect.avro.AvroConverter", avro_keys(), avro),
         plugin("io.confluent.connect.json.JsonSchemaConverter", json_keys(), json),
+        plugin("io.confluent.connect.protobuf.ProtobufConverter", protobuf_keys(), protobuf),
     ]
 }
 
@@ -44,16 +46,27 @@ impl ConverterPlugin for Offer {
     }
 }
 
+const SCRUB: &str = "scrub.invalid.names";
+const FLATTEN: &str = "flatten.singleton.unions";
+
+fn scrub_key() -> ConfigKey {
+    flag(SCRUB, false, "Whether to replace the characters that the format does not allow in names.")
+}
+
+fn flatten_key() -> ConfigKey {
+    flag(FLATTEN, true, "Whether a union of one type is read as that type.")
+}
+
 const META_DATA: &str = "connect.meta.data";
 const ENHANCED: &str = "enhanced.avro.schema.support";
-const SCRUB: &str = "scrub.invalid.names";
 const OPTIONAL_KEYS: &str = "allow.optional.map.keys";
 
 fn avro_keys() -> Vec<ConfigKey> {
     vec![
         flag(META_DATA, true, "Whether Avro's schemas keep what only Connect's schemas can say."),
         flag(ENHANCED, false, "Whether to write enums, and give members of unions full names."),
-        flag(SCRUB, false, "Whether to replace the characters that Avro does not allow in names."),
+        scrub_key(),
+        flatten_key(),
         flag(OPTIONAL_KEYS, false, "Whether a map with optional strings as keys is an Avro map."),
     ]
 }
@@ -65,7 +78,7 @@ fn avro(config: &Parsed) -> Box<dyn Format> {
         scrub_names: config.is_true(SCRUB),
         optional_map_keys: config.is_true(OPTIONAL_KEYS),
         keep_nulls: config.is_true(keys::IGNORE_DEFAULT),
-        flatten_unions: config.is_true(keys::FLATTEN),
+        flatten_unions: config.is_true(FLATTEN),
     })
 }
 
@@ -82,6 +95,7 @@ fn json_keys() -> Vec<ConfigKey> {
         ConfigKey::with_default(DECIMAL_FORMAT, ConfigType::String, "BASE64")
             .doc(Importance::Low, "How decimals are written: BASE64 or NUMERIC.")
             .check(Validator::Custom(known)),
+        flatten_key(),
         flag(ADDITIONAL, true, "Whether the schemas of structs allow further properties."),
         flag(NON_REQUIRED, false, "Whether properties that are not required are read as optional."),
     ]
@@ -94,6 +108,39 @@ fn json(config: &Parsed) -> Box<dyn Format> {
         additional_properties: config.is_true(ADDITIONAL),
         optional_unless_required: config.is_true(NON_REQUIRED),
         keep_nulls: config.is_true(keys::IGNORE_DEFAULT),
-        flatten_unions: config.is_true(keys::FLATTEN),
+        flatten_unions: config.is_true(FLATTEN),
+    })
+}
+
+const FULL_NAMES: &str = "enhanced.protobuf.schema.support";
+const INT_ENUMS: &str = "int.for.enums";
+const OPTIONALS: &str = "optional.for.nullables";
+const WRAPPERS: &str = "wrapper.for.nullables";
+const UNION_INDEX: &str = "generate.index.for.unions";
+
+fn protobuf_keys() -> Vec<ConfigKey> {
+    vec![
+        scrub_key(),
+        flag(FULL_NAMES, false, "Whether the names of messages and enums keep their packages."),
+        flag(INT_ENUMS, false, "Whether enums are read as numbers instead of strings."),
+        flag(
+            OPTIONALS,
+            false,
+            "Whether optional fields have the label optional, and so keep null.",
+        ),
+        flag(WRAPPERS, false, "Whether optional fields are wrappers such as Int32Value."),
+        flag(UNION_INDEX, true, "Whether the field for a oneof has its index after its name."),
+    ]
+}
+
+fn protobuf(config: &Parsed) -> Box<dyn Format> {
+    Box::new(Protobuf {
+        full_names: config.is_true(FULL_NAMES),
+        scrub_names: config.is_true(SCRUB),
+        int_enums: config.is_true(INT_ENUMS),
+        optional_labels: config.is_true(OPTIONALS),
+        wrappers: config.is_true(WRAPPERS),
+        plain_union_names: !config.is_true(UNION_INDEX),
+        keep_nulls: config.is_true(keys::IGNORE_DEFAULT),
     })
 }

@@ -25,10 +25,9 @@ pub(super) const RETRIES: &str = "max.retries";
 pub(super) const WAIT: &str = "retries.wait.ms";
 pub(super) const MAX_WAIT: &str = "retries.max.wait.ms";
 pub(super) const IGNORE_DEFAULT: &str = "ignore.default.for.nullables";
-pub(super) const FLATTEN: &str = "flatten.singleton.unions";
 
 /// The beginnings of keys that change what Confluent's converters do, each with the ending of the value that is ours.
-const UNSUPPORTED: [(&str, Option<&str>); 21] = [
+const UNSUPPORTED: [(&str, Option<&str>); 25] = [
     ("schema.registry.ssl.", None),
     ("bearer.auth.", None),
     ("proxy.", None),
@@ -50,6 +49,10 @@ const UNSUPPORTED: [(&str, Option<&str>); 21] = [
     ("discard.type.doc.default", Some("false")),
     ("preserve.additional.properties", Some("false")),
     ("json.fail.invalid.schema", Some("false")),
+    ("flatten.unions", Some("false")),
+    ("generate.struct.for.nulls", Some("false")),
+    ("optional.for.proto2", Some("true")),
+    ("wrapper.for.raw.primitives", Some("true")),
 ];
 
 pub(super) fn refuse_unsupported(config: &Config) -> Result<(), DataError> {
@@ -115,7 +118,6 @@ pub(super) fn common() -> ConfigDef {
         number(WAIT, 1000, 0, "The pause before the first retry; it doubles."),
         number(MAX_WAIT, 20_000, 0, "The longest pause before a retry."),
         flag(IGNORE_DEFAULT, false, "Whether null stays null in an optional field with a default."),
-        flag(FLATTEN, true, "Whether a union of one type is read as that type."),
     ];
     keys.into_iter().fold(ConfigDef::new(), ConfigDef::define)
 }

@@ -59,8 +59,7 @@ impl Payload<'_> {
     fn decimal(&self, digits: &str, scale: i32) -> Result<Value, FormatError> {
         let unfit = || FormatError::data(format!("the number is no decimal of scale {scale}"));
         let unscaled = logical::decimal_from_str(digits, scale).ok_or_else(unfit)?;
-        // `1e4000` is short, and the work for it grows with the square of its digits.
-        self.allowance.take(unscaled.len() * unscaled.len() / 64)?;
+        self.allowance.take_for_decimal(unscaled.len())?;
         Ok(Value::Bytes(unscaled.into()))
     }
 }

@@ -1,0 +1,155 @@
+//! From Connect's schema and the message that its values are written as, to the plan for writing them.
+
+use std::collections::HashSet;
+
+use connect_api::{Schema, Type};
+use protox::prost::encoding::WireType;
+use protox::prost_reflect::{FieldDescriptor, Kind, MessageDescriptor};
+
+use super::binary::key;
+use super::encode::{Field, Source, Step};
+use super::logical::Logical;
+use super::{Protobuf, names, scalars};
+use crate::format::{Fit, FormatError};
+use crate::limits::Visited;
+use crate::model;
+
+pub(super) fn bind(
+    format: &Protobuf,
+    schema: &Schema,
+    message: &MessageDescriptor,
+    fit: Fit,
+) -> Result<Step, FormatError> {
+    Binder { format, fit, visited: Visited::default() }.step(
+        schema,
+        &Kind::Message(message.clone()),
+        0,
+    )
+}
+
+struct Binder<'a> {
+    format: &'a Protobuf,
+    fit: Fit,
+    visited: Visited,
+}
+
+type Bound<T> = Result<T, FormatError>;
+
+impl Binder<'_> {
+    fn step(&mut self, schema: &Schema, kind: &Kind, depth: usize) -> Bound<Step> {
+        self.visited.enter(depth)?;
+        Ok(match (schema.type_(), kind, kind.as_message().and_then(scalars::wrapped)) {
+            (Type::Struct, Kind::Message(message), _) => {
+                self.message(schema, message, depth + 1)?
+            }
+            (_, _, Some(inner)) => {
+                let step = self.step(schema, &inner, depth)?;
+                Step::Wrapper(Box::new(Field::Implicit(key(1, inner.wire_type()), step)))
+            }
+            (Type::String, Kind::Enum(values), _) => Step::Enum(
+                values.values().map(|one| (one.name().to_owned(), one.number())).collect(),
+            ),
+            (Type::Int32, Kind::Enum(_), _) => Step::Scalar(Kind::Int32),
+            (type_, ..) if scalars::holds(kind, type_) => Step::Scalar(kind.clone()),
+            _ => return Err(unfit(schema)),
+        })
+    }
+
+    /// Matches fields by name.
+    fn message(
+        &mut self,
+        schema: &Schema,
+        message: &MessageDescriptor,
+        depth: usize,
+    ) -> Bound<Step> {
+        let (mut sources, mut written) = (Vec::new(), HashSet::new());
+        for (index, own) in schema.fields().iter().enumerate() {
+            let field = if names::is_union(&own.schema) {
+                let members = own.schema.fields().iter().map(|member| {
+                    let lacking =
+                        || Field::Refused(FormatError::data("the message lacks the member"));
+                    let bound = self.named(member, message, &mut written, depth)?;
+                    Ok(bound.unwrap_or_else(lacking))
+                });
+                Some(Field::Oneof(members.collect::<Bound<_>>()?))
+            } else {
+                self.named(own, message, &mut written, depth)?
+            };
+            let replaced = !(own.schema.is_optional() && self.format.keep_nulls);
+            let default = own.schema.default_value().filter(|_| replaced).cloned();
+            sources.extend(field.map(|field| Source { index, default, field }));
+        }
+        match message
+            .fields()
+            .find(|field| field.is_required() && !written.contains(&field.number()))
+        {
+            Some(field) => Err(FormatError::schema("the record lacks it").in_field(field.name())),
+            None => Ok(Step::Struct(sources)),
+        }
+    }
+
+    fn named(
+        &mut self,
+        own: &connect_api::Field,
+        message: &MessageDescriptor,
+        written: &mut HashSet<u32>,
+        depth: usize,
+    ) -> Bound<Option<Field>> {
+        let Some(field) = message.get_field_by_name(&self.format.name(&own.name)?) else {
+            return Ok(None);
+        };
+        written.insert(field.number());
+        match self.field(&own.schema, &field, depth) {
+            Err(error) if self.fit == Fit::Lenient => Ok(Some(Field::Refused(error))),
+            bound => bound.map(Some).map_err(|error| error.in_field(&own.name)),
+        }
+    }
+
+    fn field(&mut self, schema: &Schema, field: &FieldDescriptor, depth: usize) -> Bound<Field> {
+        let sized = key(field.number(), WireType::LengthDelimited);
+        let plain = key(field.number(), field.kind().wire_type());
+        let repeated = field.is_list() || field.is_map();
+        Ok(match (schema.type_(), names::map_parts(field)) {
+            (Type::Map, Some((_, [key, value]))) => {
+                self.visited.enter(depth)?;
+                let key = self.field(model::keys(schema)?, &key, depth + 1)?;
+                Field::Map(
+                    sized,
+                    Box::new([key, self.field(model::items(schema)?, &value, depth + 1)?]),
+                )
+            }
+            (Type::Array, _) if repeated => {
+                let step = self.value(model::items(schema)?, field, depth)?;
+                if field.is_packed() {
+                    Field::Packed(sized, step)
+                } else {
+                    Field::List(plain, step)
+                }
+            }
+            _ if repeated => return Err(unfit(schema)),
+            _ if field.is_required() => Field::Required(plain, self.value(schema, field, depth)?),
+            _ if field.supports_presence() => {
+                Field::Explicit(plain, self.value(schema, field, depth)?)
+            }
+            _ => Field::Implicit(plain, self.value(schema, field, depth)?),
+        })
+    }
+
+    fn value(&mut self, schema: &Schema, field: &FieldDescriptor, depth: usize) -> Bound<Step> {
+        match (Logical::of_schema(schema), Logical::of_field(field)) {
+            (Some(ours), Some(theirs)) if ours.message() == theirs.message() => {
+                Ok(Step::Logical(ours))
+            }
+            // Its bytes alone would be another number.
+            (Some(Logical::Decimal(_)), _) => Err(unfit(schema)),
+            _ => self.step(schema, &field.kind(), depth),
+        }
+    }
+}
+
+fn unfit(schema: &Schema) -> FormatError {
+    FormatError::schema(format!(
+        "{} cannot be written as the type that it has there",
+        schema.type_()
+    ))
+}

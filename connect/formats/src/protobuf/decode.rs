@@ -1,0 +1,170 @@
+//! A plan for reading, and how it is carried out.
+
+use std::collections::HashMap;
+
+use bytes::Bytes;
+use connect_api::{Schema, Value};
+use protocol::Str;
+use protox::prost::encoding::WireType;
+use protox::prost_reflect::Kind;
+
+use super::binary::{self, Raw};
+use super::logical::Logical;
+use crate::format::FormatError;
+use crate::limits::Allowance;
+use crate::model;
+
+/// How one value is read, and the schema that it gets.
+#[derive(Debug)]
+pub(super) struct Reading {
+    pub(super) schema: Schema,
+    pub(super) step: Step,
+}
+
+#[derive(Debug)]
+pub(super) enum Step {
+    Scalar(Kind),
+    Enum(HashMap<i32, Str>),
+    Logical(Logical),
+    /// A message whose first field is the value.
+    Wrapper(Message),
+    Struct(Message),
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Message {
+    /// One for each field of the struct, with its name.
+    pub(super) slots: Vec<(String, Slot)>,
+    /// The number of each of the message's fields, its slot, and its place in a `oneof`; sorted.
+    pub(super) numbers: Vec<(u64, usize, usize)>,
+}
+
+#[derive(Debug)]
+pub(super) enum Slot {
+    /// With the value that it has when it is not on the wire.
+    One(Reading, Value),
+    /// With the wire type of its items, which may come packed.
+    List(Reading, WireType),
+    Map(Message),
+    Oneof(Schema, Vec<Reading>),
+}
+
+/// What a message has had for a slot so far.
+#[derive(Clone)]
+enum Seen {
+    Nothing,
+    One(usize, Raw),
+    /// A message that came in several parts.
+    Parts(usize, Vec<u8>),
+    Items(Vec<Value>),
+    Pairs(Vec<(Value, Value)>),
+}
+
+type Read<T = Value> = Result<T, FormatError>;
+
+impl Reading {
+    pub(super) fn read(&self, raw: Raw, allowance: &Allowance) -> Read {
+        match (&self.step, raw) {
+            (Step::Scalar(kind), raw) => binary::read_scalar(kind, self.schema.type_(), raw),
+            (Step::Enum(symbols), Raw::Number(WireType::Varint, bits)) => {
+                let unknown = || FormatError::data("the number is none of the enum's");
+                symbols.get(&(bits as i32)).cloned().map(Value::String).ok_or_else(unknown)
+            }
+            (Step::Logical(logical), Raw::Bytes(bytes)) => logical.read(&bytes, allowance),
+            (Step::Wrapper(message), Raw::Bytes(bytes)) => {
+                Ok(message.read(&bytes, allowance)?.into_iter().next().unwrap_or_default())
+            }
+            (Step::Struct(message), Raw::Bytes(bytes)) => {
+                model::structure(&self.schema, message.read(&bytes, allowance)?)
+            }
+            _ => Err(binary::mismatch()),
+        }
+    }
+}
+
+impl Message {
+    fn read(&self, bytes: &Bytes, allowance: &Allowance) -> Read<Vec<Value>> {
+        // Fields that are not set take no bytes, so a wide message may well be short.
+        allowance.take(self.numbers.len() / 4)?;
+        let mut seen = vec![Seen::Nothing; self.slots.len()];
+        binary::fields(bytes, |number, raw| {
+            let Ok(at) = self.numbers.binary_search_by_key(&number, |(known, ..)| *known) else {
+                return Ok(());
+            };
+            let (_, at, member) = self.numbers[at];
+            let (name, slot) = &self.slots[at];
+            slot.add(&mut seen[at], member, raw, allowance).map_err(|error| error.in_field(name))
+        })?;
+        let values = self.slots.iter().zip(seen).map(|((name, slot), seen)| {
+            slot.finish(seen, allowance).map_err(|error| error.in_field(name))
+        });
+        values.collect()
+    }
+}
+
+impl Slot {
+    fn add(&self, seen: &mut Seen, member: usize, raw: Raw, allowance: &Allowance) -> Read<()> {
+        *seen = match (self, std::mem::replace(seen, Seen::Nothing), raw) {
+            (Slot::List(item, wire), before, raw) => {
+                let mut items = if let Seen::Items(items) = before { items } else { Vec::new() };
+                match raw {
+                    Raw::Bytes(packed) if *wire != WireType::LengthDelimited => {
+                        let mut rest = &packed[..];
+                        while !rest.is_empty() {
+                            items.push(
+                                item.read(binary::take(&packed, &mut rest, *wire)?, allowance)?,
+                            );
+                        }
+                    }
+                    raw => items.push(item.read(raw, allowance)?),
+                }
+                Seen::Items(items)
+            }
+            (Slot::Map(pair), before, Raw::Bytes(bytes)) => {
+                let mut pairs = if let Seen::Pairs(pairs) = before { pairs } else { Vec::new() };
+                let mut parts = pair.read(&bytes, allowance)?.into_iter();
+                pairs.extend(parts.next().zip(parts.next()));
+                Seen::Pairs(pairs)
+            }
+            (Slot::Map(_), ..) => return Err(binary::mismatch()),
+            (_, Seen::One(at, Raw::Bytes(first)), Raw::Bytes(more))
+                if at == member && self.is_message(member) =>
+            {
+                Seen::Parts(at, [first, more].concat())
+            }
+            (_, Seen::Parts(at, mut parts), Raw::Bytes(more)) if at == member => {
+                parts.extend_from_slice(&more);
+                Seen::Parts(at, parts)
+            }
+            (_, _, raw) => Seen::One(member, raw),
+        };
+        Ok(())
+    }
+
+    fn is_message(&self, member: usize) -> bool {
+        let reading = match self {
+            Slot::Oneof(_, members) => &members[member],
+            Slot::One(reading, _) | Slot::List(reading, _) => reading,
+            Slot::Map(_) => return true,
+        };
+        !matches!(reading.step, Step::Scalar(_) | Step::Enum(_))
+    }
+
+    fn finish(&self, seen: Seen, allowance: &Allowance) -> Read {
+        match (self, seen) {
+            (_, Seen::Items(items)) => Ok(Value::Array(items)),
+            (_, Seen::Pairs(pairs)) => Ok(Value::Map(pairs)),
+            (_, Seen::Parts(at, parts)) => {
+                self.finish(Seen::One(at, Raw::Bytes(parts.into())), allowance)
+            }
+            (Slot::One(reading, _), Seen::One(_, raw)) => reading.read(raw, allowance),
+            (Slot::Oneof(schema, members), Seen::One(at, raw)) => {
+                model::union_of(schema, at, members[at].read(raw, allowance)?)
+            }
+            (Slot::One(_, absent), _) => Ok(absent.clone()),
+            (Slot::List(..), _) => Ok(Value::Array(Vec::new())),
+            (Slot::Map(_), _) => Ok(Value::Map(Vec::new())),
+            (Slot::Oneof(..), _) => Ok(Value::Null),
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! A plan for writing, and how it is carried out.
+
+use std::collections::HashMap;
+
+use connect_api::Value;
+use protox::prost_reflect::Kind;
+
+use super::binary::{put_scalar, put_sized};
+use super::logical::Logical;
+use crate::format::{Encoder, FormatError};
+use crate::{model, varint};
+
+/// A message after the indexes that say which it is.
+#[derive(Debug)]
+pub(super) struct Payload {
+    pub(super) indexes: Vec<u8>,
+    pub(super) step: Step,
+}
+
+/// How one value is written.
+#[derive(Debug)]
+pub(super) enum Step {
+    Scalar(Kind),
+    Enum(HashMap<String, i32>),
+    Logical(Logical),
+    Wrapper(Box<Field>),
+    Struct(Vec<Source>),
+}
+
+/// A field of a struct that the message has.
+#[derive(Debug)]
+pub(super) struct Source {
+    pub(super) index: usize,
+    /// What is written in place of null.
+    pub(super) default: Option<Value>,
+    pub(super) field: Field,
+}
+
+/// The first number of each is the key: the field's number and wire type.
+#[derive(Debug)]
+pub(super) enum Field {
+    /// Zero is left out, because readers assume it.
+    Implicit(u64, Step),
+    Explicit(u64, Step),
+    Required(u64, Step),
+    List(u64, Step),
+    Packed(u64, Step),
+    Map(u64, Box<[Field; 2]>),
+    Oneof(Vec<Field>),
+    /// The message has a field of that name that cannot hold its values.
+    Refused(FormatError),
+}
+
+type Written = Result<(), FormatError>;
+
+impl Encoder for Payload {
+    fn encode(&self, value: &Value, out: &mut Vec<u8>) -> Written {
+        out.extend_from_slice(&self.indexes);
+        self.step.put_bare(value, out)
+    }
+}
+
+impl Step {
+    fn put(&self, value: &Value, out: &mut Vec<u8>) -> Written {
+        match self {
+            _ if value.is_null() => Err(FormatError::unexpected(value)),
+            Step::Scalar(_) | Step::Enum(_) => self.put_bare(value, out),
+            _ => put_sized(out, |out| self.put_bare(value, out)),
+        }
+    }
+
+    /// Leaves out the length of a message.
+    fn put_bare(&self, value: &Value, out: &mut Vec<u8>) -> Written {
+        match (self, value) {
+            (Step::Scalar(kind), _) => put_scalar(kind, value, out),
+            (Step::Enum(numbers), Value::String(symbol)) => {
+                let unknown = || FormatError::data("the string is none of the enum's names");
+                let number = numbers.get(symbol.as_str()).ok_or_else(unknown)?;
+                put_scalar(&Kind::Int32, &Value::Int32(*number), out)
+            }
+            (Step::Logical(logical), _) => logical.put(value, out),
+            (Step::Wrapper(field), _) => field.put(value, out),
+            (Step::Struct(sources), Value::Struct(record)) => {
+                sources.iter().try_for_each(|source| {
+                    let own = record.values().get(source.index);
+                    let own = own.ok_or_else(|| FormatError::unexpected(value))?;
+                    let own = source.default.as_ref().filter(|_| own.is_null()).unwrap_or(own);
+                    let name = || &record.schema().fields()[source.index].name;
+                    source.field.put(own, out).map_err(|error| error.in_field(name()))
+                })
+            }
+            _ => Err(FormatError::unexpected(value)),
+        }
+    }
+
+    fn put_keyed(&self, key: u64, value: &Value, out: &mut Vec<u8>) -> Written {
+        varint::put(out, key);
+        self.put(value, out)
+    }
+}
+
+impl Field {
+    fn put(&self, value: &Value, out: &mut Vec<u8>) -> Written {
+        match (self, value) {
+            (Field::Required(key, step), _) => step.put_keyed(*key, value, out),
+            (_, Value::Null) => Ok(()),
+            (Field::Explicit(key, step), _) => step.put_keyed(*key, value, out),
+            (Field::Implicit(key, step), _) => {
+                let before = out.len();
+                varint::put(out, *key);
+                let start = out.len();
+                step.put(value, out)?;
+                if out[start..].iter().all(|byte| *byte == 0) {
+                    out.truncate(before);
+                }
+                Ok(())
+            }
+            (Field::Packed(key, step), Value::Array(items)) if !items.is_empty() => {
+                varint::put(out, *key);
+                put_sized(out, |out| items.iter().try_for_each(|item| step.put(item, out)))
+            }
+            (Field::List(key, step) | Field::Packed(key, step), Value::Array(items)) => {
+                items.iter().try_for_each(|item| step.put_keyed(*key, item, out))
+            }
+            (Field::Map(key, parts), Value::Map(pairs)) => pairs.iter().try_for_each(|pair| {
+                varint::put(out, *key);
+                put_sized(out, |out| {
+                    parts[0].put(&pair.0, out).and_then(|()| parts[1].put(&pair.1, out))
+                })
+            }),
+            (Field::Oneof(members), Value::Struct(union)) => {
+                let set =
+                    model::member(union).and_then(|(at, value)| Some((members.get(at)?, value)));
+                set.map_or(Ok(()), |(member, value)| member.put(value, out))
+            }
+            (Field::Refused(error), _) => Err(error.clone()),
+            _ => Err(FormatError::unexpected(value)),
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! From the descriptor of a message to Connect's schema, and the plan for reading its values.
+
+use connect_api::{Schema, SchemaBuilder, Value};
+use protox::prost_reflect::{FieldDescriptor, Kind, MessageDescriptor, OneofDescriptor};
+
+use super::decode::{Message, Reading, Slot, Step};
+use super::logical::Logical;
+use super::{Protobuf, compile, leaves, names, scalars};
+use crate::format::FormatError;
+use crate::limits::Visited;
+use crate::model;
+
+pub(super) fn interpret(
+    format: &Protobuf,
+    message: &MessageDescriptor,
+    version: Option<i32>,
+) -> Result<Reading, FormatError> {
+    let mut walk = Interpreter { format, path: Vec::new(), visited: Visited::default() };
+    let (mut builder, step) = match scalars::wrapped(message) {
+        Some(kind) => leaves::wrapper(&kind, None)?,
+        None => walk.message(message)?,
+    };
+    if let Some(version) = version {
+        builder = builder.version(version);
+    }
+    Ok(Reading { schema: builder.build(), step })
+}
+
+struct Interpreter<'a> {
+    format: &'a Protobuf,
+    /// The messages that enclose the field in hand.
+    path: Vec<MessageDescriptor>,
+    visited: Visited,
+}
+
+type Read<T> = Result<T, FormatError>;
+
+impl Interpreter<'_> {
+    fn message(&mut self, message: &MessageDescriptor) -> Read<(SchemaBuilder, Step)> {
+        let declared = message.descriptor_proto().field.iter();
+        let fields = declared.filter_map(|field| message.get_field(field.number().cast_unsigned()));
+        let plain =
+            fields.filter(|field| field.containing_oneof().is_none_or(|one| one.is_synthetic()));
+        let (schemas, plan) = self.fields(message, plain.collect())?;
+        let builder = SchemaBuilder::structure().name(self.format.shown(message.full_name()));
+        let fields = plan.slots.iter().zip(schemas);
+        let builder =
+            fields.fold(builder, |builder, ((name, _), schema)| builder.field(name, schema));
+        Ok((builder, Step::Struct(plan)))
+    }
+
+    /// The `oneof`s of a message, and then `plain`.
+    fn fields(
+        &mut self,
+        message: &MessageDescriptor,
+        plain: Vec<FieldDescriptor>,
+    ) -> Read<(Vec<Schema>, Message)> {
+        if self.path.contains(message) {
+            return Err(FormatError::recursive(message.full_name()));
+        }
+        self.visited.add_text(message.full_name().len())?;
+        self.path.push(message.clone());
+        let (mut schemas, mut plan) = (Vec::new(), Message::default());
+        for (index, oneof) in message.oneofs().filter(|one| !one.is_synthetic()).enumerate() {
+            let (schema, slot) = self.oneof(&oneof)?;
+            let members = oneof.fields().enumerate();
+            plan.numbers.extend(members.map(|(at, one)| (one.number().into(), schemas.len(), at)));
+            let suffix =
+                if self.format.plain_union_names { String::new() } else { format!("_{index}") };
+            plan.slots.push((format!("{}{suffix}", oneof.name()), slot));
+            schemas.push(schema);
+        }
+        for field in plain {
+            let (schema, slot) =
+                self.field(&field).map_err(|error| error.in_field(field.name()))?;
+            plan.numbers.push((field.number().into(), schemas.len(), 0));
+            plan.slots.push((field.name().to_owned(), slot));
+            schemas.push(schema);
+        }
+        plan.numbers.sort_unstable();
+        self.path.pop();
+        Ok((schemas, plan))
+    }
+
+    fn oneof(&mut self, oneof: &OneofDescriptor) -> Read<(Schema, Slot)> {
+        let name = format!("{}{}", names::UNION, self.format.shown(oneof.full_name()));
+        self.visited.add_text(name.len())?;
+        let (mut union, mut members) = (SchemaBuilder::structure().name(name), Vec::new());
+        for field in oneof.fields() {
+            let (mut builder, step) = self.value(&field).map_err(|e| e.in_field(field.name()))?;
+            if let Step::Wrapper(_) = step {
+                builder = builder.parameter(names::WRAPPER, "true");
+            }
+            let schema = tagged(builder.optional(), &field);
+            union = union.field(field.name(), schema.clone());
+            members.push(Reading { schema, step });
+        }
+        let schema = union.optional().build();
+        Ok((schema.clone(), Slot::Oneof(schema, members)))
+    }
+
+    fn field(&mut self, field: &FieldDescriptor) -> Read<(Schema, Slot)> {
+        if let Some((pair, parts)) = names::map_parts(field) {
+            self.visited.enter(self.path.len())?;
+            let (schemas, plan) = self.fields(&pair, parts.into())?;
+            let builder = SchemaBuilder::map(schemas[0].clone(), schemas[1].clone());
+            let builder = builder.name(names::map_name(self.format.shown(pair.full_name())));
+            return Ok((tagged(builder.optional(), field), Slot::Map(plan)));
+        }
+        let (builder, step) = self.value(field)?;
+        let kind = field.kind();
+        if field.is_list() {
+            let item = Reading { schema: builder.optional().build(), step };
+            let schema = tagged(SchemaBuilder::array(item.schema.clone()).optional(), field);
+            return Ok((schema, Slot::List(item, kind.wire_type())));
+        }
+        let nullable = field.supports_presence() && !field.is_required();
+        let exact = self.format.optional_labels || self.format.wrappers;
+        let optional = nullable || !exact || matches!(kind, Kind::Enum(_) | Kind::Message(_));
+        let schema = tagged(if optional { builder.optional() } else { builder }, field);
+        let reading = Reading { schema: schema.clone(), step };
+        let absent =
+            if field.supports_presence() { Value::Null } else { leaves::zero(&reading, &kind) };
+        Ok((schema, Slot::One(reading, absent)))
+    }
+
+    /// One value of a field, however many it has.
+    fn value(&mut self, field: &FieldDescriptor) -> Read<(SchemaBuilder, Step)> {
+        self.visited.enter(self.path.len())?;
+        self.visited.add_text(field.name().len())?;
+        if let Some(logical) = Logical::of_field(field) {
+            let builder = match compile::meta(field, "precision") {
+                Some(digits) => logical.builder().parameter(model::PRECISION, digits),
+                None => logical.builder(),
+            };
+            return Ok((builder, Step::Logical(logical)));
+        }
+        match field.kind() {
+            Kind::Message(message) => match scalars::wrapped(&message) {
+                Some(kind) if self.format.wrappers => leaves::wrapper(&kind, Some(field)),
+                _ => self.message(&message),
+            },
+            Kind::Enum(values) => {
+                values.values().try_for_each(|one| self.visited.add(1 + one.name().len() / 256))?;
+                Ok(leaves::enumeration(self.format, &values))
+            }
+            kind => Ok((leaves::scalar(&kind, Some(field))?, Step::Scalar(kind))),
+        }
+    }
+}
+
+fn tagged(builder: SchemaBuilder, field: &FieldDescriptor) -> Schema {
+    builder.parameter(names::TAG, field.number().to_string()).build()
+}

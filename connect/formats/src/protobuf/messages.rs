@@ -1,0 +1,103 @@
+//! Which message of a file a payload is.
+//!
+//! A payload begins with a count and so many indexes: of a message in the file, of one in that message, and so on.
+//! The count 0 stands for the first message.
+
+use std::collections::HashMap;
+use std::sync::{Arc, OnceLock};
+
+use bytes::Bytes;
+use connect_api::{Schema, SchemaAndValue};
+use parking_lot::Mutex;
+use protox::prost_reflect::{FileDescriptor, MessageDescriptor};
+
+use super::binary::Raw;
+use super::decode::Reading;
+use super::{Protobuf, interpret, scalars};
+use crate::format::{Decoder, FormatError};
+use crate::limits::{Allowance, check_depth};
+use crate::varint;
+
+/// How many plans are kept for the messages of one file.
+const MAX_PLANS: usize = 256;
+
+/// The message that has a schema's name, or else the first one; and the bytes that say so.
+pub(super) fn choose(
+    file: &FileDescriptor,
+    schema: &Schema,
+) -> Result<(Vec<u8>, MessageDescriptor), FormatError> {
+    let wanted = scalars::wrapper(schema).or(schema.name());
+    let mut all: Vec<_> = file.messages().zip(0..).map(|(one, at)| (vec![at], one)).collect();
+    let mut next = 0;
+    while let Some((path, message)) = all.get(next).cloned() {
+        all.extend(nested(&message).zip(0..).map(|(one, at)| ([&path[..], &[at]].concat(), one)));
+        next += 1;
+    }
+    let named =
+        all.iter().find(|(_, one)| [Some(one.full_name()), Some(one.name())].contains(&wanted));
+    let (path, message) =
+        named.or(all.first()).ok_or_else(|| FormatError::schema("it has no message"))?;
+    let path: &[i64] = if *path == [0] { &[] } else { path };
+    let mut bytes = Vec::new();
+    for number in [path.len() as i64].iter().chain(path) {
+        varint::put(&mut bytes, varint::zigzag(*number));
+    }
+    Ok((bytes, message.clone()))
+}
+
+/// The pairs of maps are not in the text, and so have no index.
+fn nested(message: &MessageDescriptor) -> impl Iterator<Item = MessageDescriptor> {
+    message.child_messages().filter(|one| !one.is_map_entry())
+}
+
+type Plan = Result<Reading, FormatError>;
+
+/// Reads any message of a file. Each is planned when it first comes, so that one that cannot be read harms no other.
+#[derive(Debug)]
+pub(super) struct Messages {
+    format: Protobuf,
+    file: FileDescriptor,
+    version: Option<i32>,
+    first: OnceLock<Plan>,
+    others: Mutex<HashMap<Vec<usize>, Arc<Plan>>>,
+}
+
+impl Messages {
+    pub(super) fn new(format: Protobuf, file: FileDescriptor, version: Option<i32>) -> Messages {
+        Messages { format, file, version, first: OnceLock::new(), others: Mutex::default() }
+    }
+
+    fn plan(&self, path: &[usize]) -> Plan {
+        let top = self.file.messages().nth(path.first().copied().unwrap_or(0));
+        let message = path.iter().skip(1).fold(top, |outer, at| nested(&outer?).nth(*at));
+        let unknown = || FormatError::data(format!("the schema has no message at {path:?}"));
+        interpret::interpret(&self.format, &message.ok_or_else(unknown)?, self.version)
+    }
+
+    fn other(&self, path: Vec<usize>) -> Arc<Plan> {
+        let mut others = self.others.lock();
+        if others.len() >= MAX_PLANS && !others.contains_key(&path) {
+            others.clear();
+        }
+        Arc::clone(others.entry(path).or_insert_with_key(|path| Arc::new(self.plan(path))))
+    }
+}
+
+impl Decoder for Messages {
+    fn decode(&self, payload: &Bytes) -> Result<SchemaAndValue, FormatError> {
+        let mut rest = &payload[..];
+        let mut index = || {
+            let index = varint::unzigzag(varint::take(&mut rest)?);
+            usize::try_from(index).map_err(|_| FormatError::data("a message index is negative"))
+        };
+        let count = index()?;
+        check_depth(count)?;
+        let path = (0..count).map(|_| index()).collect::<Result<Vec<_>, _>>()?;
+        let other = (!path.is_empty()).then(|| self.other(path));
+        let plan = other.as_deref().unwrap_or_else(|| self.first.get_or_init(|| self.plan(&[])));
+        let reading = plan.as_ref().map_err(Clone::clone)?;
+        let message = Raw::Bytes(payload.slice_ref(rest));
+        let value = reading.read(message, &Allowance::for_bytes(payload.len()))?;
+        Ok(SchemaAndValue::new(reading.schema.clone(), value))
+    }
+}
