@@ -60,8 +60,9 @@ impl Allowance {
         self.take(bytes * bytes / 64)
     }
 
+    /// After a failure nothing is left, also for a caller that goes on.
     pub(crate) fn take(&self, values: usize) -> Result<(), FormatError> {
-        let Some(left) = self.0.get().checked_sub(values) else {
+        let Some(left) = self.0.take().checked_sub(values) else {
             return Err(FormatError::data("the record has too many values for its length"));
         };
         self.0.set(left);

@@ -52,7 +52,7 @@ impl Binder<'_> {
         if self.fit == Fit::Strict && schema.is_optional() && writing.null.is_none() {
             return Err(FormatError::schema(
                 "it is optional, and the registered schema does not allow null; \
-                 change either, or set the converter's compatibility.strict key to false",
+                 change either, or set latest.compatibility.strict or id.compatibility.strict to false",
             ));
         }
         Ok(writing)

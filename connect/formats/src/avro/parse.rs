@@ -32,6 +32,7 @@ struct Parser {
 impl Parser {
     fn any(&mut self, json: &Json, namespace: &str) -> Result<Id, FormatError> {
         self.visited.add(1)?;
+        self.visited.add_text(namespace.len())?;
         match json {
             Json::String(name) => self.by_name(name, &Map::new(), namespace),
             Json::Array(branches) => {

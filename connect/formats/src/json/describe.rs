@@ -24,10 +24,10 @@ impl Describer<'_> {
     fn any(&mut self, schema: &Schema, depth: usize) -> Described {
         let mut described = self.required(schema, depth)?;
         if schema.is_optional() {
-            let null = json!({"type": "null"});
+            let nothing = json!({"type": "null"});
             match described.get_mut("oneOf") {
-                Some(Json::Array(members)) => members.insert(0, null),
-                _ => described = json!({"oneOf": [null, described]}),
+                Some(Json::Array(members)) => members.insert(0, nothing),
+                _ => described = json!({"oneOf": [nothing, described]}),
             }
         }
         Ok(described)

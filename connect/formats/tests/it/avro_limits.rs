@@ -1,0 +1,40 @@
+//! Schemas and bytes that would take without end.
+
+use connect_formats::avro::Avro;
+use serde_json::json;
+
+use crate::support::{assert_refused, read};
+
+#[test]
+fn a_recursive_schema_is_refused() {
+    let list =
+        json!({"type": "record", "name": "L", "fields": [{"name": "next", "type": ["null", "L"]}]});
+    assert_refused(read(&Avro::default(), &list.to_string(), b"\0"), "L contains itself");
+}
+
+#[test]
+fn a_short_schema_of_a_billion_types_is_refused() {
+    let schema = (1..30).fold(json!({"type": "record", "name": "T0", "fields": []}), |inner, level| {
+        let fields = json!([{"name": "a", "type": inner}, {"name": "b", "type": format!("T{}", level - 1)}]);
+        json!({"type": "record", "name": format!("T{level}"), "fields": fields})
+    });
+    assert_refused(read(&Avro::default(), &schema.to_string(), b""), "more than 100000 types");
+}
+
+#[test]
+fn lengths_counts_and_indexes_are_not_believed() {
+    let huge = b"\xfe\xff\xff\xff\xff\xff\xff\xff\xff\x01";
+    let nothings = json!({"type": "array", "items": {"type": "record", "name": "E", "fields": []}});
+    for (schema, bytes, words) in [
+        (nothings, &huge[..], "too many values"),
+        (json!("string"), huge, "end before"),
+        (json!("string"), b"\x01", "negative"),
+        (json!("string"), b"\x02\xff", "not UTF-8"),
+        (json!("int"), huge, "too large for an int32"),
+        (json!("long"), &[0xff; 11], "more than 64 bits"),
+        (json!("boolean"), b"\x02", "none of the 2"),
+        (json!(["null", "int"]), b"\x04", "none of the 2"),
+    ] {
+        assert_refused(read(&Avro::default(), &schema.to_string(), bytes), words);
+    }
+}

@@ -1,0 +1,43 @@
+//! What the converters' keys accept, and that the manual has them all.
+
+use connect_api::{Plugin, Role};
+
+use crate::platform::make;
+use crate::support::assert_refused;
+
+pub(crate) const MANUAL: &str = include_str!("../../../../docs/converters.md");
+
+#[test]
+fn what_is_not_built_or_cannot_work_is_refused() {
+    let make = |settings| {
+        make("Avro", Role::Value, &format!("schema.registry.url=http://127.0.0.1 {settings}"))
+    };
+    for (settings, words) in [
+        ("schema.registry.url=", "at least one URL"),
+        ("schema.registry.url=https://me:s3cret@127.0.0.1", "https is not supported"),
+        ("schema.registry.ssl.truststore.password=s3cret", "is not supported"),
+        ("generalized.sum.type.support=true", "is not supported"),
+        ("value.schema.id.serializer=HeaderSchemaIdSerializer", "is not supported"),
+        ("value.subject.name.strategy=com.example.Mine", "use TopicNameStrategy"),
+        ("basic.auth.user.info=me:s3cret", "USER_INFO"),
+        ("basic.auth.credentials.source=user_info basic.auth.user.info=s3cret", "user:password"),
+        ("basic.auth.credentials.source=SASL_INHERIT", "must be URL or USER_INFO"),
+    ] {
+        assert!(!format!("{:?}", make(settings)).contains("s3cret"));
+        assert_refused(make(settings), words);
+    }
+    let good = "generalized.sum.type.support=FALSE basic.auth.credentials.source=USER_INFO \
+                basic.auth.user.info=me:s3cret";
+    assert!(!format!("{:?}", make(good).unwrap()).contains("s3cret"));
+}
+
+#[test]
+fn the_manual_names_every_class_and_key() {
+    for plugin in connect_formats::plugins() {
+        let Plugin::Converter(class, plugin) = plugin else { panic!("{plugin:?}") };
+        let keys = plugin.config_def();
+        for name in keys.keys().iter().map(|key| key.name.as_str()).chain([class]) {
+            assert!(MANUAL.contains(&format!("`{name}`")), "{name}");
+        }
+    }
+}

@@ -1,0 +1,191 @@
+//! The converters with a registry.
+
+use bytes::Bytes;
+use connect_api::{ConnectError, Role, Schema, SchemaAndValue, SchemaBuilder, Value, logical};
+use serde_json::{Value as Json, json};
+use tokio::io::AsyncReadExt;
+use tokio::net::TcpListener;
+
+use crate::configuration::MANUAL;
+use crate::platform::{Platform, make};
+use crate::support::{assert_refused, plain, record};
+
+fn order(more: &[(&str, Schema, Value)]) -> SchemaAndValue {
+    let id = [("id", Schema::int64(), Value::Int64(7))];
+    let (fields, builder) = (id.iter().chain(more), SchemaBuilder::structure().name("shop.Order"));
+    let schema =
+        fields.clone().fold(builder, |all, (name, one, _)| all.field(*name, one.clone())).build();
+    let value = record(&schema, fields.map(|(.., value)| value.clone()).collect::<Vec<_>>());
+    SchemaAndValue::new(schema, value)
+}
+
+async fn ask(platform: &Platform, path: &str, body: Option<Json>) -> Json {
+    let (http, url) = (reqwest::Client::new(), format!("{}{path}", platform.url));
+    let request = body.map_or(http.get(&url), |body| http.post(&url).json(&body));
+    request.send().await.unwrap().error_for_status().unwrap().json().await.unwrap()
+}
+
+#[tokio::test]
+async fn each_format_registers_writes_and_reads() {
+    let platform = Platform::start().await;
+    let price = ("price", logical::decimal(2).build(), Value::Bytes(vec![1, 2].into()));
+    let data = order(&[price, ("size", Schema::int8(), Value::Int8(-1))]);
+    let mut known = Vec::new();
+    for name in ["Avro", "JsonSchema", "Protobuf"] {
+        let [writer, reader] = ["", ""].map(|settings| platform.converter(name, settings));
+        let bytes = writer.write(name, &data).await.unwrap();
+        let read = reader.read(name, &[], &bytes).await.unwrap();
+        assert_eq!(plain(&read.value), plain(&data.value));
+        let schema = read.schema.unwrap();
+        assert_eq!(schema.version(), Some(1));
+        assert_eq!(logical::decimal_scale(&schema.fields()[1].schema), Some(2));
+        // Records that were copied to another topic have no version there.
+        assert_eq!(reader.read("copy", &[], &bytes).await.unwrap().schema.unwrap().version(), None);
+        let finder = platform.converter(name, "auto.register.schemas=false normalize.schemas=true");
+        assert_eq!(finder.write(name, &data).await.unwrap(), bytes);
+        assert_refused(finder.write("other", &data).await, "auto.register.schemas=false");
+        known.push((name, writer, reader, bytes));
+    }
+    assert_refused(known[0].2.read("t", &[], &known[1].3).await, "of type JSON, not AVRO");
+    platform.stop().await;
+    for (topic, writer, reader, bytes) in known {
+        assert_eq!(writer.0.from_connect(topic, &data), Ok(Some(bytes.clone())));
+        assert!(reader.0.to_connect(topic, Some(&bytes)).is_ok());
+        assert_eq!(writer.0.from_connect(topic, &SchemaAndValue::NULL), Ok(None));
+        assert_eq!(reader.0.to_connect(topic, None), Ok(SchemaAndValue::NULL));
+    }
+}
+
+#[tokio::test]
+async fn schemas_change_as_far_as_the_registry_allows() {
+    let platform = Platform::start().await;
+    let avro = platform.converter("Avro", "schemas.cache.config=1");
+    let latest = "auto.register.schemas=false use.latest.version=true latest.cache.ttl.sec=0";
+    let latest = platform.converter("Avro", latest);
+    let (old, new) =
+        (order(&[]), order(&[("note", Schema::optional_string(), Value::string("n"))]));
+    let first = avro.write("t", &old).await.unwrap();
+    assert_eq!(latest.write("t", &old).await.unwrap(), first);
+    let second = avro.write("t", &new).await.unwrap();
+    assert_eq!(avro.read("t", &[], &second).await.unwrap().schema.unwrap().version(), Some(2));
+    assert_eq!(avro.write("t", &old).await.unwrap(), first);
+    let widened = avro.read("t", &[], &latest.write("t", &old).await.unwrap()).await.unwrap();
+    assert_eq!(plain(&widened.value), json!({"id": 7, "note": null}));
+    let pinned = platform
+        .converter("Avro", &format!("auto.register.schemas=false use.schema.id={}", first[4]));
+    assert_eq!(pinned.write("t", &new).await.unwrap(), first);
+
+    let refused = avro.write("t", &order(&[("must", Schema::int8(), Value::Int8(1))])).await;
+    assert_refused(
+        refused.clone(),
+        "for subject t-value: the schema registry answered with status 409",
+    );
+    let unknown = avro.read("t", &[], &Bytes::from_static(b"\0\0\0\x10\0")).await;
+    assert_refused(unknown.clone(), "failed to fetch schema 4096");
+    for error in [refused.unwrap_err(), unknown.unwrap_err()] {
+        assert!(!ConnectError::from(error).is_retriable());
+    }
+    platform.stop().await;
+}
+
+#[tokio::test]
+async fn subjects_follow_the_strategy_and_the_manual() {
+    let platform = Platform::start().await;
+    let example =
+        MANUAL.split("```").nth(1).unwrap().replace("http://localhost:8081", &platform.url);
+    let settings: Vec<_> =
+        example.lines().filter_map(|line| line.strip_prefix("value.converter.")).collect();
+    make("Avro", Role::Key, &settings.join(" "))
+        .unwrap()
+        .write("a/b c?", &order(&[]))
+        .await
+        .unwrap();
+    for strategy in
+        ["RecordNameStrategy", "io.confluent.kafka.serializers.subject.TopicRecordNameStrategy"]
+    {
+        let avro = platform.converter("Avro", &format!("value.subject.name.strategy={strategy}"));
+        let bytes = avro.write("t", &order(&[])).await.unwrap();
+        assert_eq!(avro.read("t", &[], &bytes).await.unwrap().schema.unwrap().version(), Some(1));
+        let text = SchemaAndValue::new(Schema::string(), Value::string("a"));
+        assert_refused(avro.write("t", &text).await, "needs the name of a record");
+    }
+    assert_eq!(
+        ask(&platform, "/subjects", None).await,
+        json!(["a/b c?-key", "shop.Order", "t-shop.Order"])
+    );
+    let registered = ask(&platform, "/subjects/shop.Order/versions/1/schema", None).await;
+    let shown = MANUAL.split("```json").nth(1).unwrap().split("```").next().unwrap();
+    assert_eq!(registered, serde_json::from_str::<Json>(shown).unwrap());
+    platform.stop().await;
+}
+
+#[tokio::test]
+async fn references_guids_and_headers_are_followed() {
+    let platform = Platform::start().await;
+    let mut inner = (json!("int"), json!([]));
+    for name in ["C", "B", "A"] {
+        let schema =
+            json!({"type": "record", "name": name, "fields": [{"name": "f", "type": inner.0}]});
+        let body = json!({"schema": schema.to_string(), "references": inner.1});
+        ask(&platform, &format!("/subjects/{name}%2F-value/versions"), Some(body)).await;
+        inner = (
+            json!(name),
+            json!([{"name": name, "subject": format!("{name}/-value"), "version": 1}]),
+        );
+    }
+    let guid = ask(&platform, "/subjects/A%2F-value/versions/1", None).await["guid"].take();
+    let guid = u128::from_str_radix(&guid.as_str().unwrap().replace('-', ""), 16).unwrap();
+    let id = [&[1][..], &guid.to_be_bytes()].concat();
+    let avro = platform.converter("Avro", "");
+    let prefixed = avro.read("A/", &[], &[&id[..], b"\x02"].concat().into()).await.unwrap();
+    assert_eq!(plain(&prefixed.value), json!({"f": {"f": {"f": 1}}}));
+    assert_eq!(prefixed.schema.as_ref().unwrap().version(), Some(1));
+    let mut headers = vec![("__value_schema_id".into(), Some(id.into()))];
+    assert_eq!(avro.read("A/", &headers, &Bytes::from_static(b"\x02")).await.unwrap(), prefixed);
+
+    let bytes = avro.write("t", &prefixed).await.unwrap();
+    assert_eq!(avro.0.from_connect_with("t", &mut headers, &prefixed), Ok(Some(bytes)));
+    assert_eq!(headers, []);
+    platform.stop().await;
+}
+
+#[tokio::test]
+async fn an_instance_that_fails_is_retried_and_then_passed_over() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let broken = format!("schema.registry.url=http://me:s3cret@{}", listener.local_addr().unwrap());
+    let (seen, mut requests) = tokio::sync::mpsc::unbounded_channel();
+    let hanging_up = tokio::spawn(async move {
+        loop {
+            let (mut socket, mut head) = (listener.accept().await.unwrap().0, Vec::new());
+            while !head.ends_with(b"\r\n\r\n") {
+                head.push(socket.read_u8().await.unwrap());
+            }
+            seen.send(String::from_utf8(head).unwrap()).unwrap();
+        }
+    });
+    let alone =
+        make("Avro", Role::Value, &format!("{broken} max.retries=2 retries.wait.ms=1")).unwrap();
+    let error = alone.write("t", &order(&[])).await.unwrap_err();
+    assert!(!error.to_string().contains("s3cret") && ConnectError::from(error).is_retriable());
+    for _ in 0..3 {
+        assert!(requests.try_recv().unwrap().contains("Basic bWU6czNjcmV0"));
+    }
+
+    let platform = Platform::start().await;
+    let both = make("Avro", Role::Value, &format!("{broken},{}", platform.url)).unwrap();
+    both.write("a", &order(&[])).await.unwrap();
+    while requests.try_recv().is_ok() {}
+    both.write("b", &order(&[])).await.unwrap();
+    assert!(requests.is_empty());
+    hanging_up.abort();
+    platform.stop().await;
+}
+
+#[tokio::test]
+async fn an_instance_that_never_answers_is_given_up() {
+    let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let limits = "max.retries=0 http.connect.timeout.ms=10 http.read.timeout.ms=10";
+    let settings = format!("schema.registry.url=http://{} {limits}", silent.local_addr().unwrap());
+    let written = make("Avro", Role::Value, &settings).unwrap().write("t", &order(&[])).await;
+    assert_refused(written, "is not available");
+}

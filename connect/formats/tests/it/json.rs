@@ -1,0 +1,96 @@
+//! The mapping between Connect and JSON Schema.
+
+use connect_api::{Schema, SchemaBuilder, Value, logical};
+use connect_formats::format::{Definition, Fit, Format};
+use connect_formats::json::JsonSchema;
+use serde_json::{Value as Json, json};
+
+use crate::support::{assert_refused, plain, read, record, write, write_as};
+
+#[test]
+fn a_struct_is_an_object_with_indexed_properties() {
+    let schema = SchemaBuilder::structure()
+        .name("Order")
+        .field("id", Schema::int32())
+        .field("note", Schema::optional_string())
+        .build();
+    let value = record(&schema, [Value::Int32(1), Value::Null]);
+    let (text, bytes) = write(&JsonSchema::default(), &schema, &value);
+    assert_eq!(bytes, br#"{"id":1,"note":null}"#);
+    let expected = json!({"type": "object", "title": "Order", "properties": {
+        "id": {"type": "integer", "connect.index": 0, "connect.type": "int32"},
+        "note": {"connect.index": 1, "oneOf": [{"type": "null"}, {"type": "string"}]},
+    }});
+    assert_eq!(serde_json::from_str::<Json>(&text).unwrap(), expected);
+
+    let target =
+        |type_| json!({"properties": {"id": {"type": type_}}, "required": ["id"]}).to_string();
+    let write =
+        |type_| write_as(&JsonSchema::default(), &schema, &value, &target(type_), Fit::Strict);
+    assert_eq!(write("number"), Ok(bytes));
+    assert_refused(write("string"), "field \"id\": int32 cannot be written as its string");
+}
+
+#[test]
+fn decimals_as_numbers_keep_every_digit() {
+    let format = JsonSchema { numeric_decimals: true, ..JsonSchema::default() };
+    let digits = "12345678901234567890123.45";
+    let value = Value::Bytes(logical::decimal_from_str(digits, 2).unwrap().into());
+    let (text, bytes) = write(&format, &logical::decimal(2).build(), &value);
+    assert_eq!(bytes, digits.as_bytes());
+    assert_eq!(read(&format, &text, &bytes).unwrap().value, value);
+    assert_refused(read(&format, &text, b"0.001"), "no decimal of scale 2");
+}
+
+#[test]
+fn schemas_that_people_write_are_read() {
+    let text = json!({"allOf": [{"$ref": "base.json"}], "properties": {
+        "tag": {"type": ["string", "null"]},
+        "size": {"enum": ["S", "M"], "default": "M"},
+        "pet": {"oneOf": [{"type": "integer"}, {"$ref": "#/$defs/cat"}, {"$ref": "#/$defs/dog"}]},
+    }, "$defs": {
+        "cat": {"properties": {"lives": {"type": "integer"}}},
+        "dog": {"properties": {"breed": {"type": "string"}}},
+    }});
+    let base = json!({"properties": {"id": {"type": "integer"}}}).to_string();
+    let definition =
+        Definition { text: text.to_string(), imports: vec![("base.json".into(), base)] };
+    let read = |format: JsonSchema, text: &'static str| {
+        format
+            .decoder(&definition, None)
+            .unwrap()
+            .decode(&text.into())
+            .map(|read| plain(&read.value))
+    };
+    let format = JsonSchema::default();
+    let found =
+        read(format, "\u{feff} {\"pet\": {\"breed\": \"pug\"}, \"\\u0069d\": 1e3, \"x\": []}\r\n")
+            .unwrap();
+    assert_eq!(
+        [&found["id"], &found["tag"], &found["size"]],
+        [&json!(1000), &Json::Null, &json!("M")]
+    );
+    assert_eq!(found["pet"]["io.confluent.connect.json.OneOf.field.2"], json!({"breed": "pug"}));
+    assert_refused(read(format, r#"{"pet": 1}"#), "field \"id\": it is missing");
+    assert!(
+        read(JsonSchema { optional_unless_required: true, ..format }, "{}").unwrap()["id"]
+            .is_null()
+    );
+    let wrong = read(format, r#"{"pet": 1, "id": "secret"}"#).unwrap_err();
+    assert_eq!(wrong.to_string(), "field \"id\": expected a number, found a string");
+}
+
+#[test]
+fn what_connect_cannot_hold_is_refused() {
+    let read =
+        |schema: Json, bytes: &[u8]| read(&JsonSchema::default(), &schema.to_string(), bytes);
+    assert_refused(read(json!({"properties": {"next": {"$ref": "#"}}}), b"{}"), "contains itself");
+    assert_refused(read(json!({"allOf": [{"$ref": "#"}]}), b"{}"), "levels deep");
+    assert_refused(
+        read(json!({"$ref": "other.json"}), b"{}"),
+        "not in the schema or its references",
+    );
+    assert_refused(read(json!({"type": "array"}), b"[]"), "needs a \"type\"");
+    assert_refused(read(json!({"type": "string"}), &[b'['; 100_000]), "not JSON");
+    assert_refused(JsonSchema::default().describe(None), "has no schema");
+}

@@ -1,0 +1,12 @@
+//! The formats by themselves, and the converters with a real registry.
+
+mod avro;
+mod avro_limits;
+mod configuration;
+mod converters;
+mod json;
+mod platform;
+mod properties;
+mod protobuf;
+mod random;
+mod support;

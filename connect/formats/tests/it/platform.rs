@@ -1,0 +1,85 @@
+//! A broker and a registry in this process, and converters called as the worker calls them.
+
+use broker::{Broker, BrokerConfig, BrokerHandle};
+use bytes::Bytes;
+use connect_api::converter::RawHeader;
+use connect_api::{Converter, DataError, Plugin, Role, SchemaAndValue};
+use registry::{Registry, RegistryConfig, RegistryHandle};
+use tempfile::TempDir;
+
+pub(crate) struct Platform {
+    pub(crate) url: String,
+    registry: RegistryHandle,
+    broker: BrokerHandle,
+    _dir: TempDir,
+}
+
+impl Platform {
+    pub(crate) async fn start() -> Platform {
+        let dir = TempDir::new().unwrap();
+        let mut config = BrokerConfig::local(dir.path().join("data"))
+            .with("group.initial.rebalance.delay.ms", "0")
+            .with("offsets.topic.num.partitions", "1");
+        config.listen = ([127, 0, 0, 1], 0).into();
+        let broker = Broker::start(config).await.unwrap();
+        let mut config = RegistryConfig::new(&broker.addr().to_string());
+        config.listen = ([127, 0, 0, 1], 0).into();
+        let registry = Registry::start(config).await.unwrap();
+        let url = format!("http://{}", registry.addr());
+        let ready = async {
+            while !reqwest::get(format!("{url}/subjects")).await.unwrap().status().is_success() {
+                tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+            }
+        };
+        tokio::time::timeout(std::time::Duration::from_secs(60), ready).await.unwrap();
+        Platform { url, registry, broker, _dir: dir }
+    }
+
+    /// `settings` are `key=value`, with white space between them.
+    pub(crate) fn converter(&self, name: &str, settings: &str) -> Driver {
+        make(name, Role::Value, &format!("schema.registry.url={} {settings}", self.url)).unwrap()
+    }
+
+    pub(crate) async fn stop(self) {
+        self.registry.shutdown().await;
+        self.broker.shutdown().await.unwrap();
+    }
+}
+
+pub(crate) fn make(name: &str, role: Role, settings: &str) -> Result<Driver, DataError> {
+    let pairs = settings.split_whitespace().map(|pair| pair.split_once('=').unwrap());
+    let config = pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
+    match connect_formats::plugins().into_iter().find(|plugin| plugin.class().contains(name)) {
+        Some(Plugin::Converter(_, plugin)) => plugin.make(role, &config).map(Driver),
+        other => panic!("{name} is {other:?}"),
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Driver(pub(crate) Box<dyn Converter>);
+
+impl Driver {
+    pub(crate) async fn write(
+        &self,
+        topic: &str,
+        data: &SchemaAndValue,
+    ) -> Result<Bytes, DataError> {
+        self.convert(|| self.0.from_connect(topic, data)).await.map(Option::unwrap)
+    }
+
+    pub(crate) async fn read(
+        &self,
+        topic: &str,
+        headers: &[RawHeader],
+        bytes: &Bytes,
+    ) -> Result<SchemaAndValue, DataError> {
+        self.convert(|| self.0.to_connect_with(topic, headers, Some(bytes))).await
+    }
+
+    async fn convert<T>(&self, once: impl Fn() -> Result<T, DataError>) -> Result<T, DataError> {
+        let first = once();
+        let Some(what) = first.as_ref().err().and_then(DataError::lacks) else { return first };
+        self.0.fetch(what).await?;
+        once()
+    }
+}

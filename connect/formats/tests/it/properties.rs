@@ -1,0 +1,103 @@
+//! What holds for every schema, value and damage.
+
+use apache_avro::reader::datum::GenericDatumReader;
+use apache_avro::writer::datum::GenericDatumWriter;
+use connect_api::{Schema, SchemaAndValue, Value};
+use connect_formats::avro::Avro;
+use connect_formats::format::{Definition, Fit, Format};
+use connect_formats::json::JsonSchema;
+use connect_formats::protobuf::Protobuf;
+use fastrand::Rng;
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+
+use crate::random::Random;
+use crate::support::{plain, read, write, write_as};
+
+fn sample(seed: u64, flat: bool) -> (Schema, Value) {
+    let mut random = Random { rng: Rng::with_seed(seed), flat };
+    let schema = random.structure(3).build();
+    let value = random.value(&schema);
+    (schema, value)
+}
+
+fn damage(rng: &mut Rng, bytes: &[u8], with: impl Fn(&mut Rng) -> u8) -> Vec<u8> {
+    let mut bytes = bytes.to_vec();
+    for _ in 0..rng.u8(1..4) {
+        let at = rng.usize(..=bytes.len());
+        let new: Vec<u8> = (0..rng.u8(..4)).map(|_| with(rng)).collect();
+        bytes.splice(at..bytes.len().min(at + rng.usize(..4)), new);
+    }
+    bytes
+}
+
+/// Whatever is read from damaged bytes or with a damaged schema is a value of the schema that comes with it.
+fn survives(format: &dyn Format, seed: u64) {
+    let (schema, value) = sample(seed, true);
+    let (text, bytes) = write(format, &schema, &value);
+    let rng = &mut Rng::with_seed(seed);
+    let decoder = format.decoder(&Definition::new(&*text), None).unwrap();
+    let mut all: Vec<_> =
+        (0..50).map(|_| decoder.decode(&damage(rng, &bytes, |r| r.u8(..)).into())).collect();
+    all.push(decoder.decode(&(0..64).map(|_| rng.u8(..)).collect()));
+    let text = damage(rng, text.as_bytes(), |rng| rng.u8(b' '..b'~'));
+    all.push(read(format, &String::from_utf8_lossy(&text), &bytes));
+    for read in all.into_iter().flatten() {
+        read.value.check(&read.schema.unwrap()).unwrap();
+    }
+}
+
+fn config(cases: u32) -> ProptestConfig {
+    let rng_seed = RngSeed::Fixed(1);
+    ProptestConfig { cases, rng_seed, failure_persistence: None, ..ProptestConfig::default() }
+}
+
+proptest! {
+    #![proptest_config(config(200))]
+
+    #[test]
+    fn avro_and_json_give_back_schema_and_value(seed: u64) {
+        let (schema, value) = sample(seed, false);
+        for format in [&Avro::default() as &dyn Format, &JsonSchema::default()] {
+            let (text, bytes) = write(format, &schema, &value);
+            prop_assert_eq!(write_as(format, &schema, &value, &text, Fit::Strict), Ok(bytes.clone()));
+            let expected = SchemaAndValue::new(schema.clone(), value.clone());
+            prop_assert_eq!(read(format, &text, &bytes), Ok(expected));
+        }
+    }
+
+    #[test]
+    fn avros_own_crate_reads_and_writes_the_same(seed: u64) {
+        let (schema, value) = sample(seed, false);
+        let (text, bytes) = write(&Avro::default(), &schema, &value);
+        let theirs = apache_avro::Schema::parse_str(&text).unwrap();
+        let mut rest = &bytes[..];
+        let datum = GenericDatumReader::builder(&theirs).build().unwrap().read_value(&mut rest).unwrap();
+        prop_assert!(rest.is_empty());
+        let again = GenericDatumWriter::builder(&theirs).build().unwrap().write_value_to_vec(datum);
+        let again = read(&Avro::default(), &text, &again.unwrap()).unwrap();
+        // Its maps keep neither the order nor a key twice.
+        if !text.contains("\"map\"") {
+            prop_assert_eq!(again.value, value);
+        }
+    }
+}
+
+proptest! {
+    #![proptest_config(config(32))]
+
+    #[test]
+    fn protobuf_gives_back_the_value(seed: u64, wrappers: bool) {
+        let format = Protobuf { wrappers, optional_labels: !wrappers, ..Protobuf::default() };
+        let (schema, value) = sample(seed, true);
+        let (text, bytes) = write(&format, &schema, &value);
+        prop_assert_eq!(plain(&read(&format, &text, &bytes).unwrap().value), plain(&value));
+    }
+
+    #[test]
+    fn damage_is_refused_or_gives_a_value_of_the_schema(seed: u64) {
+        survives(&Avro::default(), seed);
+        survives(&JsonSchema::default(), seed);
+        survives(&Protobuf::default(), seed);
+    }
+}
