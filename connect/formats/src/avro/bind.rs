@@ -1,16 +1,13 @@
 //! From Connect's schema and the Avro schema that its values are written in, to the plan for writing them.
 
-use std::collections::HashMap;
-
 use connect_api::{Schema, Type};
 
 use super::binary::put_size;
-use super::encode::{Source, Step, Writing};
+use super::encode::{Step, Writing};
 use super::matching::{label, matching};
-use super::types::{Field, Id, Kind, Types};
-use super::{Avro, defaults, names};
+use super::types::{Id, Kind, Types};
+use super::{Avro, names};
 use crate::format::{Encoder, Fit, FormatError};
-use crate::identifier;
 use crate::limits::Visited;
 use crate::model;
 
@@ -29,18 +26,18 @@ pub(super) fn bind(
     Ok(writing)
 }
 
-struct Binder<'a> {
-    avro: &'a Avro,
-    types: &'a Types,
-    fit: Fit,
-    visited: Visited,
+pub(super) struct Binder<'a> {
+    pub(super) avro: &'a Avro,
+    pub(super) types: &'a Types,
+    pub(super) fit: Fit,
+    pub(super) visited: Visited,
 }
 
-type Bound<T = Writing> = Result<T, FormatError>;
+pub(super) type Bound<T = Writing> = Result<T, FormatError>;
 
 impl Binder<'_> {
     /// For a value that may be null.
-    fn any(&mut self, schema: &Schema, id: Id, in_field: bool, depth: usize) -> Bound {
+    pub(super) fn any(&mut self, schema: &Schema, id: Id, in_field: bool, depth: usize) -> Bound {
         let mut writing = self.present(schema, None, id, depth)?;
         let replaced = !schema.is_optional() || (in_field && !self.avro.keep_nulls);
         if let Some(default) = schema.default_value().filter(|_| replaced) {
@@ -138,33 +135,5 @@ impl Binder<'_> {
                 return Err(FormatError::schema("Avro does not allow a union in a union"));
             }
         })
-    }
-
-    /// Matches fields by name or alias, as Avro's readers do.
-    fn record(&mut self, schema: &Schema, fields: &[Field], depth: usize) -> Bound<Step> {
-        let name =
-            |own: &str| if self.avro.scrub_names { identifier::scrub(own) } else { own.to_owned() };
-        let ours: HashMap<_, _> = schema.fields().iter().map(|f| name(&f.name)).zip(0..).collect();
-        let sources = fields.iter().map(|field| {
-            let aliases = field.attributes.get("aliases").and_then(|aliases| aliases.as_array());
-            let aliases = aliases.into_iter().flatten().filter_map(|alias| alias.as_str());
-            let index = [&*field.name].into_iter().chain(aliases).find_map(|name| ours.get(name));
-            let source = match (index.copied(), field.attributes.get("default")) {
-                (Some(index), _) => {
-                    let own: &connect_api::Field = &schema.fields()[index];
-                    self.any(&own.schema, field.type_, true, depth).map(|w| Source::Field(index, w))
-                }
-                (None, Some(json)) => {
-                    let bytes =
-                        defaults::to_bytes(self.types, field.type_, json, &mut self.visited);
-                    bytes.map(Source::Default)
-                }
-                (None, None) => {
-                    Err(FormatError::schema("the record lacks it, and it has no default"))
-                }
-            };
-            source.map_err(|error| error.in_field(&field.name))
-        });
-        Ok(Step::Record(sources.collect::<Result<_, _>>()?))
     }
 }

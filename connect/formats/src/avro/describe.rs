@@ -1,15 +1,12 @@
 //! From Connect's schema to the JSON of an Avro schema, as Avro's Java library prints it.
 
-use std::collections::HashSet;
-
 use connect_api::{Schema, Type};
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Value as Json, json};
 
-use super::attributes::{self, attributes, object};
-use super::named::{Defined, Use};
+use super::attributes::{self, attributes};
+use super::named::Defined;
 use super::{Avro, defaults, names};
 use crate::format::FormatError;
-use crate::identifier;
 use crate::limits::Visited;
 use crate::model;
 
@@ -18,17 +15,17 @@ pub(super) fn describe(avro: &Avro, schema: &Schema) -> Result<Json, FormatError
     walk.any(schema, "", 0)
 }
 
-struct Describer<'a> {
-    avro: &'a Avro,
-    defined: Defined,
-    visited: Visited,
+pub(super) struct Describer<'a> {
+    pub(super) avro: &'a Avro,
+    pub(super) defined: Defined,
+    pub(super) visited: Visited,
 }
 
-type Described = Result<Json, FormatError>;
+pub(super) type Described = Result<Json, FormatError>;
 
 impl Describer<'_> {
     /// `space` is the namespace of the enclosing record.
-    fn any(&mut self, schema: &Schema, space: &str, depth: usize) -> Described {
+    pub(super) fn any(&mut self, schema: &Schema, space: &str, depth: usize) -> Described {
         if names::is_union(schema) {
             let null = schema.is_optional().then(|| Ok(json!("null")));
             let members =
@@ -45,7 +42,7 @@ impl Describer<'_> {
     }
 
     /// The default of a field, other than null. An optional struct has null first, whatever its default is.
-    fn default(&self, schema: &Schema) -> Option<Json> {
+    pub(super) fn default(&self, schema: &Schema) -> Option<Json> {
         let null_first = schema.is_optional() && schema.type_() == Type::Struct;
         defaults::to_json(self.avro, schema).filter(|_| !null_first)
     }
@@ -87,96 +84,5 @@ impl Describer<'_> {
             members.extend(attributes);
         }
         Ok(type_)
-    }
-
-    /// Refers to a type by its name, or defines it with the members that `body` gives for its namespace.
-    fn named(
-        &mut self,
-        (kind, name): (&str, &str),
-        schema: &Schema,
-        space: &str,
-        body: impl FnOnce(&mut Self, &str) -> Result<Map<String, Json>, FormatError>,
-    ) -> Described {
-        let (name, use_) = self.defined.name(
-            identifier::dotted(name, |part| identifier::simple(part, self.avro.scrub_names))?,
-            schema,
-        )?;
-        let (namespace, short) = identifier::split(&name);
-        if use_ == Use::Again {
-            return Ok(json!(if namespace == space { short } else { &name }));
-        }
-        let stated = json!((namespace != space).then_some(namespace));
-        let mut type_ =
-            object([("type", json!(kind)), ("name", json!(short)), ("namespace", stated)]);
-        type_.extend(body(self, namespace)?);
-        if schema.type_() != Type::Map {
-            type_.extend(attributes(self.avro, schema)?);
-        } else if name != names::MAP_ENTRY {
-            type_.insert(names::INTERNAL_TYPE.to_owned(), json!("MapEntry"));
-        }
-        Ok(type_.into())
-    }
-
-    fn enumeration(&mut self, schema: &Schema, name: &str, space: &str) -> Described {
-        let short = identifier::split(name).1;
-        let parameter = |prefix| json!(schema.parameters().get(&format!("{prefix}{short}")));
-        let body = object([
-            ("doc", parameter(names::ENUM_DOC)),
-            ("symbols", json!(model::symbols(schema, names::ENUM))),
-            ("default", parameter(names::ENUM_DEFAULT)),
-        ]);
-        self.named(("enum", name), schema, space, |_, _| Ok(body))
-    }
-
-    fn fixed(&mut self, schema: &Schema, size: usize, space: &str) -> Described {
-        let name = schema.name().unwrap_or(names::UNNAMED);
-        self.named(("fixed", name), schema, space, |_, _| Ok(object([("size", json!(size))])))
-    }
-
-    fn pair(&mut self, map: &Schema, space: &str, depth: usize) -> Described {
-        let name = map.name().unwrap_or(names::MAP_ENTRY);
-        self.named(("record", name), map, space, |walk, space| {
-            let key = walk.field("key", model::keys(map)?, None, space, depth)?;
-            let value = walk.field("value", model::items(map)?, None, space, depth)?;
-            Ok(object([("fields", json!([key, value]))]))
-        })
-    }
-
-    fn record(&mut self, schema: &Schema, space: &str, depth: usize) -> Described {
-        let name = schema.name().unwrap_or(names::UNNAMED);
-        self.named(("record", name), schema, space, |walk, space| {
-            let (mut fields, mut taken) = (Vec::new(), HashSet::new());
-            for field in schema.fields() {
-                let name = identifier::simple(&field.name, walk.avro.scrub_names)?;
-                let doc = schema.parameters().get(&format!("{}{}", names::FIELD_DOC, field.name));
-                let described = walk.field(&name, &field.schema, doc, space, depth);
-                fields.push(described.map_err(|error| error.in_field(&field.name))?);
-                if let Some(name) = taken.replace(name) {
-                    let why = format!("two fields would be called {name}; rename one");
-                    return Err(FormatError::schema(why));
-                }
-            }
-            let doc = json!(schema.parameters().get(names::RECORD_DOC));
-            Ok(object([("doc", doc), ("fields", fields.into())]))
-        })
-    }
-
-    fn field(
-        &mut self,
-        name: &str,
-        schema: &Schema,
-        doc: Option<&String>,
-        space: &str,
-        depth: usize,
-    ) -> Described {
-        let type_ = self.any(schema, space, depth)?;
-        let mut field = object([("name", json!(name)), ("type", type_), ("doc", json!(doc))]);
-        if let Some(default) = self.default(schema).or(schema.is_optional().then_some(Json::Null)) {
-            field.insert("default".to_owned(), default);
-        }
-        if self.avro.meta_data && self.defined.has_other_parameters(schema) {
-            field.extend(object([("connect.parameters", attributes::parameters(schema))]));
-        }
-        Ok(field.into())
     }
 }

@@ -3,8 +3,8 @@
 //! | from | to | file |
 //! |---|---|---|
 //! | text | Avro's types | `parse`, `types` |
-//! | Connect's schema | text | `describe`, `attributes`, `named`, `names`, `defaults` |
-//! | Connect's schema and Avro's types | a plan for writing | `bind`, `matching`, `encode` |
+//! | Connect's schema | text | `describe`, `definitions`, `attributes`, `named`, `names`, `defaults` |
+//! | Connect's schema and Avro's types | a plan for writing | `bind`, `fields`, `matching`, `encode` |
 //! | Avro's types | Connect's schema and a plan for reading | `interpret`, `annotate`, `decode` |
 //!
 //! Schemas are parsed here because the mapping lives in attributes of primitive types, which Avro's own crate drops.
@@ -15,8 +15,10 @@ mod binary;
 mod bind;
 mod decode;
 mod defaults;
+mod definitions;
 mod describe;
 mod encode;
+mod fields;
 mod interpret;
 mod matching;
 mod named;

@@ -20,22 +20,20 @@ pub(super) fn interpret(
     walk.any(documents.root(), Place { version, ..Place::default() })
 }
 
-struct Interpreter<'a> {
-    format: &'a JsonSchema,
-    documents: &'a Documents,
+pub(super) struct Interpreter<'a> {
+    pub(super) format: &'a JsonSchema,
+    pub(super) documents: &'a Documents,
     /// The schemas that enclose the one in hand.
-    path: Vec<&'a Json>,
-    visited: Visited,
+    pub(super) path: Vec<&'a Json>,
+    pub(super) visited: Visited,
 }
 
-/// A name, its schema, and whether it is required.
-type Property<'a> = (&'a str, Part<'a>, bool);
 /// A member of a union, and one of its types if it lists several.
 type Member<'a> = (Part<'a>, Option<&'a str>);
-type Read<T = Reading> = Result<T, FormatError>;
+pub(super) type Read<T = Reading> = Result<T, FormatError>;
 
 impl<'a> Interpreter<'a> {
-    fn any(&mut self, part: Part<'a>, place: Place) -> Read {
+    pub(super) fn any(&mut self, part: Part<'a>, place: Place) -> Read {
         if self.path.iter().any(|outer| std::ptr::eq(*outer, part.json)) {
             return Err(FormatError::recursive(
                 part.json["title"].as_str().unwrap_or("the schema"),
@@ -97,44 +95,6 @@ impl<'a> Interpreter<'a> {
             _ => (primitive(json, type_)?, Step::Primitive),
         };
         annotate(self.format, json, place, (builder, step), &mut self.visited)
-    }
-
-    fn structure(&mut self, part: Part<'a>) -> Read<(SchemaBuilder, Step)> {
-        let mut properties = self.properties(part, 0)?;
-        properties
-            .sort_by_key(|(_, part, _)| part.json["connect.index"].as_u64().unwrap_or(u64::MAX));
-        let (mut builder, mut fields) = (SchemaBuilder::structure(), Vec::new());
-        let mut places = std::collections::HashMap::new();
-        for (name, part, required) in properties {
-            if places.contains_key(name) {
-                continue;
-            }
-            self.visited.add_text(name.len())?;
-            let optional = !required && self.format.optional_unless_required;
-            let reading = self.any(part, Place { optional, ..Place::default() });
-            let reading = reading.map_err(|error| error.in_field(name))?;
-            builder = builder.field(name, reading.schema.clone());
-            places.insert(name.to_owned(), fields.len());
-            fields.push(reading);
-        }
-        Ok((builder, Step::Struct { fields, places }))
-    }
-
-    /// Its own, and those of `allOf`.
-    fn properties(&mut self, part: Part<'a>, depth: usize) -> Read<Vec<Property<'a>>> {
-        let required = part.list("required");
-        let required: std::collections::HashSet<_> =
-            required.iter().map(|r| r.json.as_str()).collect();
-        let own = part.json["properties"].as_object().into_iter().flatten();
-        let own =
-            own.map(|(name, json)| (&**name, part.inner(json), required.contains(&Some(name))));
-        let mut all: Vec<Property<'a>> = own.collect();
-        self.visited.add((all.len() + required.len()) / 8)?;
-        for other in part.list("allOf").into_iter().chain(self.documents.follow(part)?) {
-            self.visited.enter(depth)?;
-            all.extend(self.properties(other, depth + 1)?);
-        }
-        Ok(all)
     }
 
     fn union(&mut self, part: Part<'a>, mut members: Vec<Member<'a>>, place: Place) -> Read {

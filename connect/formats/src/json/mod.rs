@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | Connect's schema | text | `describe` |
 //! | Connect's schema | a plan for writing | `encode`; `holds` compares it with somebody else's schema |
-//! | text | Connect's schema and a plan for reading | `documents`, `interpret`, `annotate`, `decode`, `primitives`, `text` |
+//! | text | Connect's schema and a plan for reading | `documents`, `interpret`, `objects`, `annotate`, `decode`, `primitives`, `text` |
 //!
 //! A schema gives values their types. Its other conditions, such as `minimum` or `pattern`, are not checked.
 
@@ -15,6 +15,7 @@ mod documents;
 mod encode;
 mod holds;
 mod interpret;
+mod objects;
 mod primitives;
 mod text;
 

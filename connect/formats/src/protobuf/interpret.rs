@@ -1,14 +1,12 @@
 //! From the descriptor of a message to Connect's schema, and the plan for reading its values.
 
-use connect_api::{Schema, SchemaBuilder, Value};
-use protox::prost_reflect::{FieldDescriptor, Kind, MessageDescriptor, OneofDescriptor};
+use connect_api::{Schema, SchemaBuilder};
+use protox::prost_reflect::{FieldDescriptor, MessageDescriptor, OneofDescriptor};
 
 use super::decode::{Message, Reading, Slot, Step};
-use super::logical::Logical;
-use super::{Protobuf, compile, leaves, names, scalars};
+use super::{Protobuf, leaves, names, scalars};
 use crate::format::FormatError;
 use crate::limits::Visited;
-use crate::model;
 
 pub(super) fn interpret(
     format: &Protobuf,
@@ -26,17 +24,17 @@ pub(super) fn interpret(
     Ok(Reading { schema: builder.build(), step })
 }
 
-struct Interpreter<'a> {
-    format: &'a Protobuf,
+pub(super) struct Interpreter<'a> {
+    pub(super) format: &'a Protobuf,
     /// The messages that enclose the field in hand.
-    path: Vec<MessageDescriptor>,
-    visited: Visited,
+    pub(super) path: Vec<MessageDescriptor>,
+    pub(super) visited: Visited,
 }
 
-type Read<T> = Result<T, FormatError>;
+pub(super) type Read<T> = Result<T, FormatError>;
 
 impl Interpreter<'_> {
-    fn message(&mut self, message: &MessageDescriptor) -> Read<(SchemaBuilder, Step)> {
+    pub(super) fn message(&mut self, message: &MessageDescriptor) -> Read<(SchemaBuilder, Step)> {
         let declared = message.descriptor_proto().field.iter();
         let fields = declared.filter_map(|field| message.get_field(field.number().cast_unsigned()));
         let plain =
@@ -50,7 +48,7 @@ impl Interpreter<'_> {
     }
 
     /// The `oneof`s of a message, and then `plain`.
-    fn fields(
+    pub(super) fn fields(
         &mut self,
         message: &MessageDescriptor,
         plain: Vec<FieldDescriptor>,
@@ -98,57 +96,8 @@ impl Interpreter<'_> {
         let schema = union.optional().build();
         Ok((schema.clone(), Slot::Oneof(schema, members)))
     }
-
-    fn field(&mut self, field: &FieldDescriptor) -> Read<(Schema, Slot)> {
-        if let Some((pair, parts)) = names::map_parts(field) {
-            self.visited.enter(self.path.len())?;
-            let (schemas, plan) = self.fields(&pair, parts.into())?;
-            let builder = SchemaBuilder::map(schemas[0].clone(), schemas[1].clone());
-            let builder = builder.name(names::map_name(self.format.shown(pair.full_name())));
-            return Ok((tagged(builder.optional(), field), Slot::Map(plan)));
-        }
-        let (builder, step) = self.value(field)?;
-        let kind = field.kind();
-        if field.is_list() {
-            let item = Reading { schema: builder.optional().build(), step };
-            let schema = tagged(SchemaBuilder::array(item.schema.clone()).optional(), field);
-            return Ok((schema, Slot::List(item, kind.wire_type())));
-        }
-        let nullable = field.supports_presence() && !field.is_required();
-        let exact = self.format.optional_labels || self.format.wrappers;
-        let optional = nullable || !exact || matches!(kind, Kind::Enum(_) | Kind::Message(_));
-        let schema = tagged(if optional { builder.optional() } else { builder }, field);
-        let reading = Reading { schema: schema.clone(), step };
-        let absent =
-            if field.supports_presence() { Value::Null } else { leaves::zero(&reading, &kind) };
-        Ok((schema, Slot::One(reading, absent)))
-    }
-
-    /// One value of a field, however many it has.
-    fn value(&mut self, field: &FieldDescriptor) -> Read<(SchemaBuilder, Step)> {
-        self.visited.enter(self.path.len())?;
-        self.visited.add_text(field.name().len())?;
-        if let Some(logical) = Logical::of_field(field) {
-            let builder = match compile::meta(field, "precision") {
-                Some(digits) => logical.builder().parameter(model::PRECISION, digits),
-                None => logical.builder(),
-            };
-            return Ok((builder, Step::Logical(logical)));
-        }
-        match field.kind() {
-            Kind::Message(message) => match scalars::wrapped(&message) {
-                Some(kind) if self.format.wrappers => leaves::wrapper(&kind, Some(field)),
-                _ => self.message(&message),
-            },
-            Kind::Enum(values) => {
-                values.values().try_for_each(|one| self.visited.add(1 + one.name().len() / 256))?;
-                Ok(leaves::enumeration(self.format, &values))
-            }
-            kind => Ok((leaves::scalar(&kind, Some(field))?, Step::Scalar(kind))),
-        }
-    }
 }
 
-fn tagged(builder: SchemaBuilder, field: &FieldDescriptor) -> Schema {
+pub(super) fn tagged(builder: SchemaBuilder, field: &FieldDescriptor) -> Schema {
     builder.parameter(names::TAG, field.number().to_string()).build()
 }

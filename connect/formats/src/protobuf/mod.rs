@@ -5,7 +5,7 @@
 //! | text | descriptors | `compile` |
 //! | Connect's schema | text | `describe`, `print` |
 //! | Connect's schema and a descriptor | a plan for writing | `bind`, `encode` |
-//! | a descriptor | Connect's schema and a plan for reading | `interpret`, `leaves`, `decode` |
+//! | a descriptor | Connect's schema and a plan for reading | `interpret`, `fields`, `leaves`, `decode` |
 //!
 //! A schema is a file of several messages, so a payload begins by saying which one it is (`messages`).
 
@@ -16,6 +16,7 @@ mod compile;
 mod decode;
 mod describe;
 mod encode;
+mod fields;
 mod interpret;
 mod leaves;
 mod logical;

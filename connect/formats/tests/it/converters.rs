@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use connect_api::{ConnectError, Role, Schema, SchemaAndValue, SchemaBuilder, Value, logical};
+use connect_formats::wire;
 use serde_json::{Value as Json, json};
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpListener;
@@ -120,7 +121,7 @@ async fn subjects_follow_the_strategy_and_the_manual() {
 }
 
 #[tokio::test]
-async fn references_guids_and_headers_are_followed() {
+async fn references_and_headers_are_followed() {
     let platform = Platform::start().await;
     let mut inner = (json!("int"), json!([]));
     for name in ["C", "B", "A"] {
@@ -133,15 +134,17 @@ async fn references_guids_and_headers_are_followed() {
             json!([{"name": name, "subject": format!("{name}/-value"), "version": 1}]),
         );
     }
-    let guid = ask(&platform, "/subjects/A%2F-value/versions/1", None).await["guid"].take();
-    let guid = u128::from_str_radix(&guid.as_str().unwrap().replace('-', ""), 16).unwrap();
-    let id = [&[1][..], &guid.to_be_bytes()].concat();
+    let id = ask(&platform, "/subjects/A%2F-value/versions/1", None).await["id"].take();
+    let id = wire::prefix(serde_json::from_value(id).unwrap()).to_vec();
     let avro = platform.converter("Avro", "");
     let prefixed = avro.read("A/", &[], &[&id[..], b"\x02"].concat().into()).await.unwrap();
     assert_eq!(plain(&prefixed.value), json!({"f": {"f": {"f": 1}}}));
     assert_eq!(prefixed.schema.as_ref().unwrap().version(), Some(1));
     let mut headers = vec![("__value_schema_id".into(), Some(id.into()))];
     assert_eq!(avro.read("A/", &headers, &Bytes::from_static(b"\x02")).await.unwrap(), prefixed);
+
+    let by_guid = avro.read("t", &[], &Bytes::from_static(&[1; 18])).await;
+    assert_refused(by_guid, "failed to fetch schema 01010101-0101-0101-0101-010101010101");
 
     let bytes = avro.write("t", &prefixed).await.unwrap();
     assert_eq!(avro.0.from_connect_with("t", &mut headers, &prefixed), Ok(Some(bytes)));

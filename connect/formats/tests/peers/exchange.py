@@ -4,7 +4,7 @@ import json
 import sys
 from datetime import datetime, timezone
 
-from confluent_kafka.schema_registry import SchemaRegistryClient, header_schema_id_serializer
+from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
@@ -62,11 +62,17 @@ formats = {
     ),
 }
 
+
+def id_into_header(payload, context, schema_id):
+    context.headers.append(("__value_schema_id", schema_id.id_to_bytes()))
+    return payload
+
+
 written = []
 for name, (value, deserializer, serializer) in formats.items():
     read = deserializer(bytes(given[name]), SerializationContext(name, MessageField.VALUE))
     assert read == value, (name, read)
-    for conf in [{}, {"schema.id.serializer": header_schema_id_serializer}]:
+    for conf in [{}, {"schema.id.serializer": id_into_header}]:
         context = SerializationContext(f"python-{name}", MessageField.VALUE, [])
         record = {"format": name, "value": list(serializer(conf)(value, context))}
         record.update(("header", list(header)) for _, header in context.headers)

@@ -1,0 +1,52 @@
+//! From the properties of an object to the fields of a struct.
+
+use std::collections::{HashMap, HashSet};
+
+use connect_api::SchemaBuilder;
+
+use super::annotate::Place;
+use super::decode::Step;
+use super::documents::Part;
+use super::interpret::{Interpreter, Read};
+
+/// A name, its schema, and whether it is required.
+type Property<'a> = (&'a str, Part<'a>, bool);
+
+impl<'a> Interpreter<'a> {
+    pub(super) fn structure(&mut self, part: Part<'a>) -> Read<(SchemaBuilder, Step)> {
+        let mut properties = self.properties(part, 0)?;
+        properties
+            .sort_by_key(|(_, part, _)| part.json["connect.index"].as_u64().unwrap_or(u64::MAX));
+        let (mut builder, mut fields) = (SchemaBuilder::structure(), Vec::new());
+        let mut places = HashMap::new();
+        for (name, part, required) in properties {
+            if places.contains_key(name) {
+                continue;
+            }
+            self.visited.add_text(name.len())?;
+            let optional = !required && self.format.optional_unless_required;
+            let reading = self.any(part, Place { optional, ..Place::default() });
+            let reading = reading.map_err(|error| error.in_field(name))?;
+            builder = builder.field(name, reading.schema.clone());
+            places.insert(name.to_owned(), fields.len());
+            fields.push(reading);
+        }
+        Ok((builder, Step::Struct { fields, places }))
+    }
+
+    /// Its own, and those of `allOf`.
+    pub(super) fn properties(&mut self, part: Part<'a>, depth: usize) -> Read<Vec<Property<'a>>> {
+        let required = part.list("required");
+        let required: HashSet<_> = required.iter().map(|r| r.json.as_str()).collect();
+        let own = part.json["properties"].as_object().into_iter().flatten();
+        let own =
+            own.map(|(name, json)| (&**name, part.inner(json), required.contains(&Some(name))));
+        let mut all: Vec<Property<'a>> = own.collect();
+        self.visited.add((all.len() + required.len()) / 8)?;
+        for other in part.list("allOf").into_iter().chain(self.documents.follow(part)?) {
+            self.visited.enter(depth)?;
+            all.extend(self.properties(other, depth + 1)?);
+        }
+        Ok(all)
+    }
+}
