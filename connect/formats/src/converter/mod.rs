@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 use self::cache::Cache;
 pub use self::formats::plugins;
 use self::settings::Settings;
-use crate::format::{Decoder, Format};
+use crate::format::Format;
 use crate::registry::{RegistryClient, RegistryError};
 use crate::wire::{self, SchemaId};
 
@@ -49,7 +49,7 @@ struct RegistryConverter {
     settings: Settings,
     registry: RegistryClient,
     /// By topic. A schema that cannot be read stays here too, so that it is not fetched for each record.
-    decoders: Mutex<Cache<SchemaId, Result<Arc<dyn Decoder>, DataError>>>,
+    decoders: Mutex<Cache<SchemaId, reading::Planned>>,
     /// By topic.
     writers: Mutex<Cache<Option<Schema>, Arc<writing::Writer>>>,
     /// By subject and the text of the values' own schema, from a fetch until the conversion that needed it.

@@ -8,7 +8,11 @@ use connect_api::converter::RawHeader;
 use connect_api::{DataError, SchemaAndValue};
 
 use super::{Need, RegistryConverter, registry_failure};
+use crate::format::Decoder;
 use crate::wire::{self, SchemaId};
+
+/// How the records of a schema are read, or why they cannot be.
+pub(super) type Planned = Result<Arc<dyn Decoder>, DataError>;
 
 impl RegistryConverter {
     pub(super) fn read(

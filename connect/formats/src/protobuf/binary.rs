@@ -89,7 +89,7 @@ pub(super) fn put_scalar(kind: &Kind, value: &Value, out: &mut Vec<u8>) -> Resul
         (Kind::String, Value::String(text)) => put_bytes(out, text.as_bytes()),
         (Kind::Bytes, Value::Bytes(bytes)) => put_bytes(out, bytes),
         (Kind::Int32 | Kind::Int64 | Kind::Uint64, _) => {
-            varint::put(out, integer()?.cast_unsigned())
+            varint::put(out, integer()?.cast_unsigned());
         }
         (Kind::Sint32 | Kind::Sint64, _) => varint::put(out, varint::zigzag(integer()?)),
         (Kind::Uint32, _) => varint::put(out, unsigned()?.into()),

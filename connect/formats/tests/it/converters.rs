@@ -1,7 +1,9 @@
 //! The converters with a registry.
 
 use bytes::Bytes;
-use connect_api::{ConnectError, Role, Schema, SchemaAndValue, SchemaBuilder, Value, logical};
+use connect_api::{
+    ConnectError, Role, Schema, SchemaAndValue, SchemaBuilder, Type, Value, logical,
+};
 use connect_formats::wire;
 use serde_json::{Value as Json, json};
 use tokio::io::AsyncReadExt;
@@ -30,7 +32,18 @@ async fn ask(platform: &Platform, path: &str, body: Option<Json>) -> Json {
 async fn each_format_registers_writes_and_reads() {
     let platform = Platform::start().await;
     let price = ("price", logical::decimal(2).build(), Value::Bytes(vec![1, 2].into()));
-    let data = order(&[price, ("size", Schema::int8(), Value::Int8(-1))]);
+    let int = |name| SchemaBuilder::new(Type::Int32).name(name).version(1).build();
+    let data = order(&[
+        price,
+        ("size", Schema::int8(), Value::Int8(-1)),
+        ("day", int(logical::DATE), Value::Int32(19_782)),
+        ("time", int(logical::TIME), Value::Int32(1234)),
+        (
+            "counts",
+            SchemaBuilder::map(Schema::int32(), Schema::optional_int64()).build(),
+            Value::Map(vec![]),
+        ),
+    ]);
     let mut known = Vec::new();
     for name in ["Avro", "JsonSchema", "Protobuf"] {
         let [writer, reader] = ["", ""].map(|settings| platform.converter(name, settings));
