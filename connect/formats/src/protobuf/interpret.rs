@@ -1,0 +1,103 @@
+//! From the descriptor of a message to Connect's schema, and the plan for reading its values.
+
+use connect_api::{Schema, SchemaBuilder};
+use protox::prost_reflect::{FieldDescriptor, MessageDescriptor, OneofDescriptor};
+
+use super::decode::{Message, Reading, Slot, Step};
+use super::{Protobuf, leaves, names, scalars};
+use crate::format::FormatError;
+use crate::limits::Visited;
+
+pub(super) fn interpret(
+    format: &Protobuf,
+    message: &MessageDescriptor,
+    version: Option<i32>,
+) -> Result<Reading, FormatError> {
+    let mut walk = Interpreter { format, path: Vec::new(), visited: Visited::default() };
+    let (mut builder, step) = match scalars::wrapped(message) {
+        Some(kind) => leaves::wrapper(&kind, None)?,
+        None => walk.message(message)?,
+    };
+    if let Some(version) = version {
+        builder = builder.version(version);
+    }
+    Ok(Reading { schema: builder.build(), step })
+}
+
+pub(super) struct Interpreter<'a> {
+    pub(super) format: &'a Protobuf,
+    /// The messages that enclose the field in hand.
+    pub(super) path: Vec<MessageDescriptor>,
+    pub(super) visited: Visited,
+}
+
+pub(super) type Read<T> = Result<T, FormatError>;
+
+impl Interpreter<'_> {
+    pub(super) fn message(&mut self, message: &MessageDescriptor) -> Read<(SchemaBuilder, Step)> {
+        let declared = message.descriptor_proto().field.iter();
+        let fields = declared.filter_map(|field| message.get_field(field.number().cast_unsigned()));
+        let plain =
+            fields.filter(|field| field.containing_oneof().is_none_or(|one| one.is_synthetic()));
+        let (schemas, plan) = self.fields(message, plain.collect())?;
+        let builder = SchemaBuilder::structure().name(self.format.shown(message.full_name()));
+        let fields = plan.slots.iter().zip(schemas);
+        let builder =
+            fields.fold(builder, |builder, ((name, _), schema)| builder.field(name, schema));
+        Ok((builder, Step::Struct(plan)))
+    }
+
+    /// The `oneof`s of a message, and then `plain`.
+    pub(super) fn fields(
+        &mut self,
+        message: &MessageDescriptor,
+        plain: Vec<FieldDescriptor>,
+    ) -> Read<(Vec<Schema>, Message)> {
+        if self.path.contains(message) {
+            return Err(FormatError::recursive(message.full_name()));
+        }
+        self.visited.add_text(message.full_name().len())?;
+        self.path.push(message.clone());
+        let (mut schemas, mut plan) = (Vec::new(), Message::default());
+        for (index, oneof) in message.oneofs().filter(|one| !one.is_synthetic()).enumerate() {
+            let (schema, slot) = self.oneof(&oneof)?;
+            let members = oneof.fields().enumerate();
+            plan.numbers.extend(members.map(|(at, one)| (one.number().into(), schemas.len(), at)));
+            let suffix =
+                if self.format.plain_union_names { String::new() } else { format!("_{index}") };
+            plan.slots.push((format!("{}{suffix}", oneof.name()), slot));
+            schemas.push(schema);
+        }
+        for field in plain {
+            let (schema, slot) =
+                self.field(&field).map_err(|error| error.in_field(field.name()))?;
+            plan.numbers.push((field.number().into(), schemas.len(), 0));
+            plan.slots.push((field.name().to_owned(), slot));
+            schemas.push(schema);
+        }
+        plan.numbers.sort_unstable();
+        self.path.pop();
+        Ok((schemas, plan))
+    }
+
+    fn oneof(&mut self, oneof: &OneofDescriptor) -> Read<(Schema, Slot)> {
+        let name = format!("{}{}", names::UNION, self.format.shown(oneof.full_name()));
+        self.visited.add_text(name.len())?;
+        let (mut union, mut members) = (SchemaBuilder::structure().name(name), Vec::new());
+        for field in oneof.fields() {
+            let (mut builder, step) = self.value(&field).map_err(|e| e.in_field(field.name()))?;
+            if let Step::Wrapper(_) = step {
+                builder = builder.parameter(names::WRAPPER, "true");
+            }
+            let schema = tagged(builder.optional(), &field);
+            union = union.field(field.name(), schema.clone());
+            members.push(Reading { schema, step });
+        }
+        let schema = union.optional().build();
+        Ok((schema.clone(), Slot::Oneof(schema, members)))
+    }
+}
+
+pub(super) fn tagged(builder: SchemaBuilder, field: &FieldDescriptor) -> Schema {
+    builder.parameter(names::TAG, field.number().to_string()).build()
+}
