@@ -14,6 +14,7 @@ mod kubernetes;
 mod logging;
 mod objects;
 mod output;
+mod plugins;
 mod properties;
 mod rack;
 mod shutdown;

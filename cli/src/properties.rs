@@ -1,17 +1,13 @@
-//! Java's `.properties` files, as java.util.Properties reads them: `key=value`, `key: value` or `key value`, comments with
-//! `#` or `!`, a backslash joins lines, `\uXXXX` escapes.
+//! Properties, in a file as Java reads it or on the command line.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, bail};
+use connect::config::properties::parse;
 
 /// Larger than any configuration.
 const MAX_FILE_BYTES: u64 = 1 << 20;
-/// What stands before a key, around its separator, and nowhere else without a meaning.
-const BLANKS: [char; 3] = [' ', '\t', '\u{c}'];
-/// How files begin that Windows' editors save as "Unicode".
-const UTF_16: [&[u8]; 2] = [&[0xff, 0xfe], &[0xfe, 0xff]];
 
 /// Reads `path`.
 ///
@@ -26,8 +22,7 @@ pub(crate) fn read(path: &Path) -> anyhow::Result<BTreeMap<String, String>> {
             path.display()
         );
     }
-    let text = decode(std::fs::read(path).with_context(wrong)?).with_context(wrong)?;
-    parse(&text).with_context(wrong)
+    parse(std::fs::read(path).with_context(wrong)?).with_context(wrong)
 }
 
 /// `KEY=VALUE`, as given on a command line.
@@ -43,93 +38,25 @@ pub(crate) fn parse_pair(text: &str) -> Result<(String, String), String> {
     }
 }
 
-/// UTF-8, with or without a byte order mark. What is no UTF-8 is Latin-1, for which Java takes all of these files.
-fn decode(content: Vec<u8>) -> anyhow::Result<String> {
-    if UTF_16.iter().any(|mark| content.starts_with(mark)) {
-        bail!("it is saved as UTF-16; save it as UTF-8");
-    }
-    Ok(match String::from_utf8(content) {
-        Ok(text) => match text.strip_prefix('\u{feff}') {
-            Some(text) => text.to_owned(),
-            None => text,
-        },
-        Err(error) => error.into_bytes().into_iter().map(char::from).collect(),
-    })
-}
-
-fn parse(text: &str) -> anyhow::Result<BTreeMap<String, String>> {
-    logical_lines(text).iter().map(|line| pair(line)).collect()
-}
-
-fn logical_lines(text: &str) -> Vec<String> {
-    let mut lines = Vec::new();
-    let mut open: Option<String> = None;
-    for line in text.replace("\r\n", "\n").split(['\n', '\r']) {
-        let line = line.trim_start_matches(BLANKS);
-        if open.is_none() && (line.is_empty() || line.starts_with(['#', '!'])) {
-            continue;
-        }
-        let backslashes = line.chars().rev().take_while(|c| *c == '\\').count();
-        let mut whole = open.take().unwrap_or_default();
-        if backslashes % 2 == 1 {
-            whole.push_str(&line[..line.len() - 1]);
-            open = Some(whole);
-        } else {
-            whole.push_str(line);
-            lines.push(whole);
-        }
-    }
-    lines.extend(open);
-    lines
-}
-
-fn pair(line: &str) -> anyhow::Result<(String, String)> {
-    let mut escaped = false;
-    let end = line
-        .char_indices()
-        .find(|(_, c)| {
-            let ends = !escaped && (matches!(c, '=' | ':') || BLANKS.contains(c));
-            escaped = !escaped && *c == '\\';
-            ends
-        })
-        .map_or(line.len(), |(index, _)| index);
-    let rest = line[end..].trim_start_matches(BLANKS);
-    let rest = rest.strip_prefix(['=', ':']).unwrap_or(rest).trim_start_matches(BLANKS);
-    let text = |part| {
-        unescape(part).with_context(|| {
-            format!("`{line}`: `\\u` needs four hexadecimal digits; write `\\\\` for a backslash")
-        })
-    };
-    Ok((text(&line[..end])?, text(rest)?))
-}
-
-/// `None` for a `\u` without its digits. Two of them may be one character, as in Java.
-fn unescape(text: &str) -> Option<String> {
-    let mut units = Vec::with_capacity(text.len());
-    let mut chars = text.chars();
-    while let Some(c) = chars.next() {
-        let plain = match c {
-            '\\' => match chars.next() {
-                Some('n') => '\n',
-                Some('t') => '\t',
-                Some('r') => '\r',
-                Some('f') => '\u{c}',
-                Some('u') => {
-                    let digits = chars.as_str().get(..4)?;
-                    let is_hex = digits.bytes().all(|digit| digit.is_ascii_hexdigit());
-                    units.push(u16::from_str_radix(digits, 16).ok().filter(|_| is_hex)?);
-                    chars = chars.as_str()[4..].chars();
-                    continue;
-                }
-                Some(other) => other,
-                None => continue,
-            },
-            plain => plain,
-        };
-        units.extend_from_slice(plain.encode_utf16(&mut [0; 2]));
-    }
-    Some(String::from_utf16_lossy(&units))
-}
-
 #[cfg(test)]
-mod tests;
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn a_pair_needs_an_equals_sign() {
+        assert_eq!(parse_pair("retention.ms = 5"), Ok(("retention.ms".into(), "5".into())));
+        assert_eq!(parse_pair("retention.ms"), Err("'retention.ms' is not KEY=VALUE".into()));
+    }
+
+    proptest! {
+        /// As in the ConfigMaps of brokers and workers on Kubernetes.
+        #[test]
+        fn reads_back_what_the_operator_writes(values in prop::collection::vec("[ \t\u{c}\\\\=:#!a-zé]{0,6}|[^\r\n]*", 1..4)) {
+            let keys = ["a", "b.c", "d-e"].map(str::to_owned);
+            let config: BTreeMap<String, String> = keys.into_iter().zip(values).collect();
+            prop_assert_eq!(parse(operator::properties_text(&config).into()).unwrap(), config);
+        }
+    }
+}

@@ -1,4 +1,4 @@
-//! The `vltava` binary as it is shipped: what `cargo build --release` gives to anybody, without its debug information.
+//! The `vltava` binary as it is shipped: what `cargo build --release --features full` gives to anybody, without its debug information.
 //! All stages that need a running platform use this one.
 
 use std::path::PathBuf;
@@ -10,7 +10,15 @@ use crate::workspace;
 
 /// Builds the binary (quick when nothing has changed) and gives its path.
 pub(crate) fn binary() -> Result<PathBuf> {
-    run(cargo().args(["build", "--locked", "--release", "--package", "vltava"]))?;
+    run(cargo().args([
+        "build",
+        "--locked",
+        "--release",
+        "--package",
+        "vltava",
+        "--features",
+        "full",
+    ]))?;
     let (built, shipped) = (
         workspace::target_dir().join("release/vltava"),
         workspace::target_dir().join("release/vltava.stripped"),

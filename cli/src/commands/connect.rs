@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use ::connect::{Worker, WorkerConfig};
 use clap::Args;
 
-use crate::{connect_topics, properties, shutdown};
+use crate::{connect_topics, plugins, properties, shutdown};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -58,6 +58,7 @@ pub(crate) async fn run(args: ConnectArgs) -> anyhow::Result<ExitCode> {
         rest_listen: args.rest_listen,
         advertised_url: args.advertise_url,
         properties: settings,
+        plugins: plugins::all(),
         ..WorkerConfig::local(&args.bootstrap, args.files_dir)
     };
     connect_topics::take(&mut config).map_err(anyhow::Error::msg)?;

@@ -3,10 +3,7 @@
 use std::net::SocketAddr;
 use std::process::ExitCode;
 
-use ::registry::{Registry, RegistryConfig};
 use clap::Args;
-
-use crate::shutdown;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -48,8 +45,18 @@ pub(crate) struct RegistryArgs {
     compatibility: String,
 }
 
+#[cfg(not(feature = "registry"))]
+pub(crate) async fn run(_: RegistryArgs) -> anyhow::Result<ExitCode> {
+    anyhow::bail!(
+        "this build has no schema registry; add it with `cargo build --release -p vltava --features registry`, or use the image"
+    )
+}
+
+#[cfg(feature = "registry")]
 pub(crate) async fn run(args: RegistryArgs) -> anyhow::Result<ExitCode> {
-    let stop = shutdown::on_signal()?;
+    use ::registry::{Registry, RegistryConfig};
+
+    let stop = crate::shutdown::on_signal()?;
     let mut config = RegistryConfig::new(&args.bootstrap);
     config.listen = args.listen;
     config.advertised_url = args.advertise_url;

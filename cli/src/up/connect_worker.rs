@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::platform::{PlatformError, Site, stop_in_time};
-use crate::connect_topics;
+use crate::{connect_topics, plugins};
 
 /// Session of the sinks' consumers. A process that was killed leaves members behind that the next one must wait for:
 /// the shortest session that a broker allows makes the wait short.
@@ -26,6 +26,7 @@ pub(super) async fn start_connect(
     let mut config = connect::WorkerConfig {
         rest_listen: SocketAddr::new(site.bind, site.connect_port),
         properties,
+        plugins: plugins::all(),
         // One worker on one machine gains nothing by more.
         offset_partitions: 1,
         status_partitions: 1,

@@ -98,3 +98,6 @@ fn unescape(text: &str) -> Option<String> {
     }
     Some(String::from_utf16_lossy(&units))
 }
+
+#[cfg(test)]
+mod tests;

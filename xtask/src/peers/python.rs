@@ -11,19 +11,30 @@ use crate::workspace;
 
 const VERSION: &str = "3.0.12";
 const LIBRDKAFKA_VERSION: &str = "2.16.1";
+const AVRO_VERSION: &str = "1.12.2";
 
 /// Makes the environment with kafka-python and gives the path of its Python.
 pub(crate) fn install() -> Result<PathBuf> {
-    environment("kafka-python", "[lz4,snappy,zstd]", VERSION)
+    environment("kafka-python", VERSION, &[format!("kafka-python[lz4,snappy,zstd]=={VERSION}")])
 }
 
 /// The same with confluent-kafka, which brings its librdkafka.
 pub(crate) fn install_librdkafka() -> Result<PathBuf> {
-    environment("confluent-kafka", "", LIBRDKAFKA_VERSION)
+    let package = format!("confluent-kafka=={LIBRDKAFKA_VERSION}");
+    environment("confluent-kafka", LIBRDKAFKA_VERSION, &[package])
+}
+
+/// The same with confluent-kafka's serializers for a schema registry, and Apache Avro.
+pub(crate) fn install_serializers() -> Result<PathBuf> {
+    let packages = [
+        format!("confluent-kafka[avro,json,protobuf,schemaregistry]=={LIBRDKAFKA_VERSION}"),
+        format!("avro=={AVRO_VERSION}"),
+    ];
+    environment("serializers", &format!("{LIBRDKAFKA_VERSION}-{AVRO_VERSION}"), &packages)
 }
 
 /// Made once for each version.
-fn environment(name: &str, extras: &str, version: &str) -> Result<PathBuf> {
+fn environment(name: &str, version: &str, packages: &[String]) -> Result<PathBuf> {
     let root = workspace::cache_dir()?.join("peers").join(format!("{name}-{version}"));
     let python = root.join("bin/python");
     if !root.join("ready").is_file() {
@@ -32,9 +43,8 @@ fn environment(name: &str, extras: &str, version: &str) -> Result<PathBuf> {
             packages::install(&["python3-venv"])?;
         }
         run(command("python3").args(["-m", "venv"]).arg(&root))?;
-        let package = format!("{name}{extras}=={version}");
-        run(command(&python).args(["-m", "pip", "install", "--quiet", &package]))?;
-        std::fs::write(root.join("ready"), package)?;
+        run(command(&python).args(["-m", "pip", "install", "--quiet"]).args(packages))?;
+        std::fs::write(root.join("ready"), packages.join("\n"))?;
     }
     Ok(python)
 }

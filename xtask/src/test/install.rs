@@ -23,6 +23,9 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     if args.wants(Stage::Clients) {
         packages::ensure(peers::NEEDS)?;
     }
+    if args.wants(Stage::Connect) {
+        packages::ensure(super::connect::NEEDS)?;
+    }
     if args.wants(Stage::Faults) {
         packages::ensure(faults::NEEDS)?;
     }

@@ -2,6 +2,7 @@
 //! table of what ran, how long it took, and what was left out.
 
 mod clients;
+mod connect;
 mod faults;
 mod install;
 mod kubernetes;
@@ -45,6 +46,8 @@ pub(crate) enum Stage {
     Laptop,
     /// kcat, Kafka's Java console clients and kafka-python against the broker
     Clients,
+    /// Connect and the schema registry with real databases, serializers and Kafka's own classes
+    Connect,
     /// Three brokers killed, cut off and restarted under load, with a checker
     Faults,
     /// The operator and the examples on a three-node Kubernetes cluster
@@ -103,14 +106,11 @@ fn run_stage(stage: Stage, args: &Args, background: &mut kubernetes::Preparation
         Stage::Unit => unit::run(),
         Stage::Laptop => laptop::run(),
         Stage::Clients => clients::run(),
+        Stage::Connect => connect::run(),
         Stage::Faults => faults::run(),
         Stage::Kubernetes => kubernetes::run(background, args.keep_cluster),
     }
 }
-
-/// The e2e crate's features: each turns on the tests of one stage, so that a plain `cargo test` passes
-/// on a machine that has none of what they need.
-const E2E_FEATURES: &str = "e2e/laptop,e2e/clients,e2e/kubernetes,e2e/kubernetes-long";
 
 /// Runs the e2e tests of one stage, one after the other: they share a machine or a cluster.
 fn e2e(stage: &str, environment: &[(&str, OsString)]) -> Result<()> {

@@ -69,18 +69,18 @@ pub(crate) fn effective_config(connector: &Declared<ConnectorSpec>) -> BTreeMap<
 
 /// What the connector's class says that it uses; files are named as in the YAML.
 pub(super) fn uses(connector: &Declared<ConnectorSpec>) -> Uses {
-    static PLUGINS: LazyLock<Plugins> = LazyLock::new(Plugins::builtin);
+    static PLUGINS: LazyLock<Plugins> = LazyLock::new(crate::plugins::all);
     let mut config = connector.spec.config.clone();
     config.insert("connector.class".to_owned(), connector.spec.class.clone());
     PLUGINS.uses(&config)
 }
 
-/// Topics that the connector writes, as far as its configuration tells.
+/// Topics that the connector writes, as far as its configuration says.
 pub(crate) fn outputs(connector: &Declared<ConnectorSpec>) -> Vec<String> {
     uses(connector).topics_written
 }
 
-/// Topics that the connector reads, as far as its configuration tells.
+/// Topics that the connector reads, as far as its configuration says.
 pub(crate) fn inputs(connector: &Declared<ConnectorSpec>) -> Vec<String> {
     read_topics(connector).into_iter().map(|(topic, _)| topic).collect()
 }

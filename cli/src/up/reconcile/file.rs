@@ -16,11 +16,11 @@ pub(crate) enum FileRole {
 }
 
 fn role(connector: &Declared<ConnectorSpec>) -> Option<FileRole> {
-    let class = connector.spec.class.rsplit('.').next().unwrap_or_default();
-    match class.strip_suffix("Connector").unwrap_or(class) {
-        "FileStreamSource" => Some(FileRole::Source),
-        "FileStreamSink" => Some(FileRole::Sink),
-        _ => None,
+    let uses = super::connector::uses(connector);
+    match (uses.files_read.is_empty(), uses.files_written.is_empty()) {
+        (false, _) => Some(FileRole::Source),
+        (true, false) => Some(FileRole::Sink),
+        (true, true) => None,
     }
 }
 

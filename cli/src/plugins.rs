@@ -1,0 +1,60 @@
+//! Connect's plugins in this build of the binary. Those that take long to compile are behind cargo features.
+
+use connect::plugins::Plugins;
+
+/// The classes that each feature adds.
+const OPTIONAL: [(&str, &[&str]); 2] = [
+    (
+        "jdbc",
+        &[
+            "io.confluent.connect.jdbc.JdbcSourceConnector",
+            "io.confluent.connect.jdbc.JdbcSinkConnector",
+        ],
+    ),
+    (
+        "registry",
+        &[
+            "io.confluent.connect.avro.AvroConverter",
+            "io.confluent.connect.json.JsonSchemaConverter",
+            "io.confluent.connect.protobuf.ProtobufConverter",
+        ],
+    ),
+];
+
+/// All that this build has. A class that it lacks is refused with the command that adds it.
+pub(crate) fn all() -> Plugins {
+    let mut plugins = Plugins::builtin();
+    let built = built();
+    for (feature, classes) in OPTIONAL {
+        for class in classes {
+            if built.iter().all(|plugin| plugin.class() != *class) {
+                plugins.add_missing(class, feature);
+            }
+        }
+    }
+    plugins.add(built);
+    plugins
+}
+
+fn built() -> Vec<connect::api::Plugin> {
+    let crates: &[fn() -> Vec<connect::api::Plugin>] = &[
+        #[cfg(feature = "jdbc")]
+        connect_jdbc::plugins,
+        #[cfg(feature = "registry")]
+        connect_formats::plugins,
+    ];
+    crates.iter().flat_map(|plugins| plugins()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_feature_adds_the_classes_that_are_listed_for_it() {
+        let is_on = [cfg!(feature = "jdbc"), cfg!(feature = "registry")];
+        let listed = OPTIONAL.iter().zip(is_on).filter(|(_, is_on)| *is_on);
+        let listed: Vec<_> = listed.flat_map(|((_, classes), _)| *classes).copied().collect();
+        assert_eq!(built().iter().map(connect::api::Plugin::class).collect::<Vec<_>>(), listed);
+    }
+}

@@ -1,0 +1,86 @@
+//! The three processes, each of which can be killed and started again at its address.
+
+use std::net::SocketAddr;
+use std::process::Command;
+use std::time::Duration;
+
+use anyhow::Result;
+use e2e::vltava::{self, Server, free_ports};
+use e2e::{process, wait};
+use serde_json::Value;
+use tempfile::TempDir;
+
+pub(crate) const DEADLINE: Duration = Duration::from_secs(180);
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Part {
+    Broker,
+    Registry,
+    Worker,
+}
+
+pub(crate) struct Platform {
+    /// In the order of [`Part`].
+    servers: Vec<Server>,
+    dir: TempDir,
+    first_port: u16,
+}
+
+impl Platform {
+    pub(crate) fn start() -> Result<Self> {
+        let mut platform =
+            Self { servers: Vec::new(), dir: TempDir::new()?, first_port: free_ports(3)? };
+        for part in [Part::Broker, Part::Registry, Part::Worker] {
+            platform.servers.push(platform.start_part(part)?);
+        }
+        Ok(platform)
+    }
+
+    pub(crate) fn address(&self, part: Part) -> SocketAddr {
+        ([127, 0, 0, 1], self.first_port + part as u16).into()
+    }
+
+    fn start_part(&self, part: Part) -> Result<Server> {
+        let address = self.address(part);
+        let options = match part {
+            Part::Broker => return vltava::broker_at(self.dir.path(), address),
+            Part::Registry => format!("registry --listen {address}"),
+            // After a kill, a sink waits for the session of the one before it.
+            Part::Worker => format!(
+                "connect --rest-listen {address} --set consumer.session.timeout.ms=6000 --set offset.flush.interval.ms=500"
+            ),
+        };
+        let mut command = vltava::command(options.split(' '))?;
+        command.args(["--bootstrap", &self.address(Part::Broker).to_string()]);
+        Server::start(command, &self.dir.path().join(format!("{part:?}.log")))?.listens_on(address)
+    }
+
+    /// Kills a process, does something while it is away, and starts it again.
+    pub(crate) fn without(&mut self, part: Part, action: impl Fn() -> Result<()>) -> Result<()> {
+        self.servers.remove(part as usize).kill()?;
+        action()?;
+        self.servers.insert(part as usize, self.start_part(part)?);
+        Ok(())
+    }
+
+    pub(crate) fn get(&self, part: Part, path: &str) -> Result<Value> {
+        Ok(serde_json::from_str(&process::run(&mut self.curl(part, path), "")?)?)
+    }
+
+    pub(crate) fn put_connector(&self, name: &str, config: &Value) -> Result<()> {
+        let mut curl = self.curl(Part::Worker, &format!("/connectors/{name}/config"));
+        curl.args(["-X", "PUT", "-H", "Content-Type: application/json", "--data-binary", "@-"]);
+        wait::until(name, DEADLINE, || process::run(&mut curl, &config.to_string())).map(drop)
+    }
+
+    fn curl(&self, part: Part, path: &str) -> Command {
+        let mut curl = Command::new("curl");
+        curl.args(["-sS", "--fail-with-body", "--noproxy", "*"]);
+        curl.arg(format!("http://{}{path}", self.address(part)));
+        curl
+    }
+
+    pub(crate) fn log(&self, part: Part) -> String {
+        self.servers[part as usize].log()
+    }
+}
