@@ -29,6 +29,7 @@
 pub mod config;
 pub mod connectors;
 pub mod converters;
+mod detached;
 pub mod herder;
 pub mod kafka;
 mod life;

@@ -55,7 +55,7 @@ struct Introduction {
     /// other worker runs the connectors, because all brokers were away for example, this one goes on.
     #[serde(default)]
     lapsed: bool,
-    /// How often it was told an assignment for another config topic. The coordinator repeats an assignment to a member
+    /// How often it was sent an assignment for another config topic. The coordinator repeats an assignment to a member
     /// that comes back, also when it has other connectors now, until a member says something new.
     #[serde(default)]
     outdated: u32,
@@ -188,7 +188,7 @@ impl GroupProtocol for OneWorker {
 
     fn assigned(&self, assigned: Assigned) {
         let place = match serde_json::from_slice::<Decision>(&assigned.data) {
-            // A member that comes back soon is told again what was decided before.
+            // A member that comes back soon is sent again what was decided before.
             Ok(decision) if decision.configs != self.configs => {
                 self.outdated.fetch_add(1, Ordering::Relaxed);
                 let other = decision.configs;

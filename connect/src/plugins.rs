@@ -200,7 +200,7 @@ impl Plugins {
         }
     }
 
-    /// Says that this build lacks a class which the cargo feature `feature` of the binary adds. Who names it is told so.
+    /// Says that this build lacks a class which the cargo feature `feature` of the binary adds. Who names it gets that answer.
     pub fn add_missing(&mut self, class: &'static str, feature: &'static str) {
         self.missing.insert(class, feature);
     }
@@ -221,7 +221,7 @@ impl Plugins {
         self.how_to_get(name).unwrap_or_else(|| format!("Class {name} could not be found."))
     }
 
-    /// What a connector of this configuration reads and writes, as far as that can be told before it runs. Topics have the names that
+    /// What a connector of this configuration reads and writes, as far as that can be known before it runs. Topics have the names that
     /// its transformations give them.
     pub fn uses(&self, config: &Config) -> Uses {
         let class = config.get(CONNECTOR_CLASS).map_or("", |class| class.trim());

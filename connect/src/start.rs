@@ -73,7 +73,7 @@ impl Life {
         };
         levels.begin();
         config_log.check_single_partition()?;
-        // The last of what was read: known before anybody is told that the worker has started.
+        // The last of what was read: known before anybody learns that the worker has started.
         while let Ok(Message::Event(event)) = messages.try_recv() {
             machine.lock().handle(event);
         }

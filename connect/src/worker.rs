@@ -93,7 +93,7 @@ pub struct Worker;
 
 impl Worker {
     /// Starts a worker and returns once REST listens. It then reads its topics, and tries for as long as it takes to
-    /// reach Kafka: [`Herder::ready`] and `/health` tell.
+    /// reach Kafka: [`Herder::ready`] and `/health` show that.
     ///
     /// # Errors
     /// What waiting would not mend: an address in use, an invalid configuration.

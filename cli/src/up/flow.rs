@@ -10,6 +10,19 @@ pub(crate) struct Stage {
     pub(crate) key: ObjectKey,
     pub(crate) inputs: BTreeSet<String>,
     pub(crate) outputs: BTreeSet<String>,
+    /// It may read topics beside `inputs`, as a sink with a pattern does.
+    pub(crate) reads_any: bool,
+    /// It may write topics beside `outputs`, as a source with a router does.
+    pub(crate) writes_any: bool,
+}
+
+impl Stage {
+    fn may_feed(&self, reader: &Stage) -> bool {
+        let writes = self.writes_any || !self.outputs.is_empty();
+        (reader.reads_any && writes)
+            || (self.writes_any && !reader.inputs.is_empty())
+            || !self.outputs.is_disjoint(&reader.inputs)
+    }
 }
 
 /// `stages` with every writer before its readers; stages in a circle come last, by name.
@@ -21,9 +34,7 @@ pub(crate) fn downstream(mut stages: Vec<Stage>) -> Vec<Stage> {
     let mut ordered: Vec<Stage> = Vec::with_capacity(stages.len());
     while !stages.is_empty() {
         let waits = |stage: &Stage| {
-            stages
-                .iter()
-                .any(|other| other.key != stage.key && !other.outputs.is_disjoint(&stage.inputs))
+            stages.iter().any(|other| other.key != stage.key && other.may_feed(stage))
         };
         let next = stages.iter().position(|stage| !waits(stage)).unwrap_or(0);
         ordered.push(stages.remove(next));
@@ -42,6 +53,8 @@ mod tests {
             key: ObjectKey::new(Kind::Connector, name),
             inputs: set(inputs),
             outputs: set(outputs),
+            reads_any: false,
+            writes_any: false,
         }
     }
 
@@ -55,6 +68,16 @@ mod tests {
             stage("a-sink", &["counts"], &[]),
             stage("b-app", &["lines"], &["counts"]),
             stage("c-source", &[], &["lines"]),
+        ];
+        assert_eq!(names(stages), ["c-source", "b-app", "a-sink"]);
+    }
+
+    #[test]
+    fn topics_that_are_not_known_may_be_any() {
+        let stages = vec![
+            Stage { reads_any: true, ..stage("a-sink", &[], &[]) },
+            stage("b-app", &["lines"], &["counts"]),
+            Stage { writes_any: true, ..stage("c-source", &[], &[]) },
         ];
         assert_eq!(names(stages), ["c-source", "b-app", "a-sink"]);
     }

@@ -37,11 +37,15 @@ fn stages(desired: &Desired) -> Vec<Stage> {
         key: ObjectKey::new(Kind::Connector, object.name.clone()),
         inputs: connector::inputs(object).into_iter().collect(),
         outputs: connector::outputs(object).into_iter().collect(),
+        reads_any: connector::has_unknown_inputs(object),
+        writes_any: connector::is_source(object),
     });
     let apps = desired.apps.values().map(|app| Stage {
         key: ObjectKey::new(Kind::StreamsApp, app.declared.name.clone()),
         inputs: app.input_topics().into_iter().collect(),
         outputs: app.output_topics().into_iter().collect(),
+        reads_any: false,
+        writes_any: false,
     });
     connectors.chain(apps).collect()
 }

@@ -37,7 +37,7 @@ pub trait TransformationPlugin: Send + Sync {
 pub trait Predicate: Send + Sync + std::fmt::Debug {
     fn matches(&self, record: &ConnectRecord) -> bool;
 
-    /// As [`Predicate::matches`], for predicates that cannot always tell. The worker calls this one.
+    /// As [`Predicate::matches`], for predicates that cannot always decide. The worker calls this one.
     ///
     /// # Errors
     /// When there is no answer for this record. It goes to the error handler.

@@ -1,6 +1,6 @@
 //! Connect's values.
 //!
-//! A value is always in its physical form: a `Timestamp` is an `Int64`, a `Decimal` is `Bytes`. What it means is told
+//! A value is always in its physical form: a `Timestamp` is an `Int64`, a `Decimal` is `Bytes`. What it means is given
 //! by the name of its schema ([`super::logical`]).
 
 use bytes::Bytes;

@@ -126,7 +126,7 @@ pub fn sink_def() -> ConfigDef {
             ConfigKey::with_default(DLQ_CONTEXT_HEADERS, ConfigType::Boolean, "false")
                 .doc(
                     Importance::Medium,
-                    "Whether dead letters carry headers that tell where the record came from and what went wrong.",
+                    "Whether dead letters carry headers that say where the record came from and what went wrong.",
                 )
                 .show(ERRORS, 8, Width::Medium, "Enable Error Context Headers"),
         )
@@ -243,7 +243,7 @@ fn errors_def() -> ConfigDef {
             ConfigKey::with_default(ERRORS_LOG_INCLUDE_MESSAGES, ConfigType::Boolean, "false")
                 .doc(
                     Importance::Medium,
-                    "Whether that log tells the topic, partition, offset and timestamp of the record.",
+                    "Whether that log shows the topic, partition, offset and timestamp of the record.",
                 )
                 .show(ERRORS, 5, Width::Short, "Log Error Details"),
         )

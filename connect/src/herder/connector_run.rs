@@ -32,7 +32,7 @@ pub struct ConnectorHandle {
     pub split: Arc<Notify>,
 }
 
-/// Starts a connector; what becomes of it is told by events.
+/// Starts a connector; what becomes of it is reported by events.
 pub fn run_connector(
     shared: Arc<Shared>,
     events: mpsc::Sender<Message>,
@@ -45,30 +45,57 @@ pub fn run_connector(
     let run = Run { shared, events, name: name.to_owned(), epoch, config, stop, split };
     tokio::spawn(async move {
         let name = run.name.clone();
-        let event = match run.live().await {
+        let graceful = run.shared.settings.graceful_timeout;
+        let ended = tokio::select! {
+            ended = run.live() => ended,
+            () = overdue(&run.stop, graceful) => {
+                tracing::warn!(connector = name, "the connector did not stop in time and was left behind");
+                Ok(())
+            }
+        };
+        let event = match ended {
             Ok(()) => Event::ConnectorStopped { name, epoch },
             Err(error) => {
                 if error.is_retriable() {
                     let name = name.clone();
                     let again =
                         ConfigRecord::Restart { name, include_tasks: false, only_failed: true };
-                    restart_later(&run.events, Event::Config(again));
+                    restart_later(&run.events, Event::Config(again), CancellationToken::new());
                 }
-                Event::ConnectorFailed { name, epoch, trace: error.to_string() }
+                Event::ConnectorFailed { name, epoch, trace: trace(&error) }
             }
         };
-        run.tell(event).await;
+        run.report(event).await;
     });
     handle
 }
 
-/// Has something that failed started again, such as a connector whose database is not up yet.
-pub(crate) fn restart_later(events: &mpsc::Sender<Message>, restart: Event) {
+/// Ends when what is to stop has had its time for that.
+pub(crate) async fn overdue(stop: &CancellationToken, graceful: Duration) {
+    stop.cancelled().await;
+    tokio::time::sleep(graceful).await;
+}
+
+/// What the status shows of the error that a connector or task has ended with.
+pub(crate) fn trace(error: &ConnectError) -> String {
+    let prefix = if error.is_retriable() { super::TRYING_AGAIN } else { "" };
+    format!("{prefix}{error}")
+}
+
+/// Has something that failed started again, such as a connector whose database is not up yet. Cancelling `timer` calls that off;
+/// it is cancelled, too, when the time is over.
+pub(crate) fn restart_later(
+    events: &mpsc::Sender<Message>,
+    restart: Event,
+    timer: CancellationToken,
+) {
     let events = events.clone();
     tokio::spawn(async move {
-        tokio::time::sleep(RESTART_DELAY).await;
-        // The worker may be gone.
-        let _ = events.send(Message::Event(restart)).await;
+        if timer.run_until_cancelled(tokio::time::sleep(RESTART_DELAY)).await.is_some() {
+            timer.cancel();
+            // The worker may be gone.
+            let _ = events.send(Message::Event(restart)).await;
+        }
     });
 }
 
@@ -95,14 +122,21 @@ impl TaskRequest for Split {
 }
 
 impl Run {
-    async fn tell(&self, event: Event) {
+    async fn report(&self, event: Event) {
         // Nobody listens any more only when the worker is gone.
         let _ = self.events.send(Message::Event(event)).await;
     }
 
     async fn live(&self) -> Result<(), ConnectError> {
-        let resolved =
-            Arc::new(self.shared.settings.providers().resolve_apart(&self.config).await?);
+        let providers = self.shared.settings.providers();
+        for problem in providers.missing(&self.config, None) {
+            tracing::warn!(
+                connector = self.name,
+                key = problem.key,
+                "the value names no config provider of this worker, and is used as it is written"
+            );
+        }
+        let resolved = Arc::new(providers.resolve_apart(&self.config).await?);
         self.live_with(&resolved).await.map_err(|error| resolved.hidden.in_error(error))
     }
 
@@ -116,31 +150,29 @@ impl Run {
             connector.connector_mut().start(context, &given.config)
         };
         let (mut connector, ()) = on_thread(connector, start).await?;
-        self.tell(Event::ConnectorRunning { name: name.clone(), epoch }).await;
+        self.report(Event::ConnectorRunning { name: name.clone(), epoch }).await;
         let ended = loop {
-            let given = Arc::clone(resolved);
+            let (given, written) = (Arc::clone(resolved), Arc::clone(&self.config));
+            let split =
+                move |connector: &mut AnyConnector| Ok(task_configs(connector, &given, &written));
             let configs;
-            (connector, configs) =
-                on_thread(connector, move |connector| Ok(task_configs(connector, &given.config)))
-                    .await?;
+            (connector, configs) = on_thread(connector, split).await?;
             let configs = match configs {
-                Ok(configs) => {
-                    configs.into_iter().map(|task| resolved.unresolve(&self.config, task)).collect()
-                }
+                Ok(configs) => configs,
                 Err(error) => break Err(error),
             };
-            self.tell(Event::TaskConfigs { name: name.clone(), epoch, configs }).await;
+            self.report(Event::TaskConfigs { name: name.clone(), epoch, configs }).await;
             tokio::select! {
                 biased;
                 () = self.stop.cancelled() => break Ok(()),
                 () = self.split.notified() => {}
             }
         };
-        let stopped = on_thread(connector, |connector| {
+        let stop = move || {
             connector.connector_mut().stop();
             Ok(())
-        });
-        ended.and(stopped.await.map(drop))
+        };
+        ended.and(guarded(stop, drop).await)
     }
 }
 
@@ -156,10 +188,13 @@ fn make(plugins: &Plugins, config: &Config) -> Result<AnyConnector, ConnectError
     }
 }
 
+/// As they are stored, with the references of `written`.
 fn task_configs(
     connector: &mut AnyConnector,
-    config: &Config,
+    resolved: &Resolved,
+    written: &Config,
 ) -> Result<Vec<Config>, ConnectError> {
+    let config = &resolved.config;
     let max = config.get(TASKS_MAX).and_then(|max| max.trim().parse().ok()).unwrap_or(1);
     let mut configs = connector.connector().task_configs(config, max)?;
     if configs.len() > max as usize {
@@ -169,28 +204,35 @@ fn task_configs(
         )));
     }
     for task in &mut configs {
+        *task = resolved.unresolve(written, std::mem::take(task))?;
         task.insert(TASK_CLASS.to_owned(), connector.connector().task_class().to_owned());
     }
     Ok(configs)
 }
 
-/// Runs a connector's method on a thread that may block. A panic is the connector's error, not the worker's.
+/// Runs a connector's method on a thread that may block. A connector that nobody waits for any more is stopped afterwards.
 async fn on_thread<T: Send + 'static>(
     mut connector: AnyConnector,
     call: impl FnOnce(&mut AnyConnector) -> Result<T, ConnectError> + Send + 'static,
 ) -> Result<(AnyConnector, T), ConnectError> {
-    let work = tokio::task::spawn_blocking(move || {
-        let result = std::panic::catch_unwind(AssertUnwindSafe(|| call(&mut connector)));
-        result.map(|result| result.map(|value| (connector, value)))
-    });
-    match work.await {
-        Ok(Ok(result)) => result,
-        Ok(Err(panic)) => Err(ConnectError::fatal(format!(
-            "the connector panicked: {}",
-            panic_message(panic.as_ref())
-        ))),
-        Err(error) => Err(ConnectError::fatal(format!("the connector was cut off: {error}"))),
-    }
+    let work = move || call(&mut connector).map(|value| (connector, value));
+    guarded(work, |(mut connector, _): (AnyConnector, T)| connector.connector_mut().stop()).await
+}
+
+/// As [`crate::detached::run`]. A panic is the connector's error, not the worker's.
+async fn guarded<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, ConnectError> + Send + 'static,
+    unclaimed: impl FnOnce(T) + Send + 'static,
+) -> Result<T, ConnectError> {
+    let work = move || {
+        std::panic::catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
+            let message = panic_message(panic.as_ref());
+            Err(ConnectError::fatal(format!("the connector panicked: {message}")))
+        })
+    };
+    let unclaimed = |result: Result<T, ConnectError>| result.map_or((), unclaimed);
+    let result = crate::detached::run(work, unclaimed).await;
+    result.unwrap_or_else(|| Err(ConnectError::retriable("the worker cannot start a thread")))
 }
 
 /// What a panic said.
@@ -217,10 +259,21 @@ mod tests {
         assert_eq!(error, "the connector panicked: oh no");
     }
 
+    #[tokio::test]
+    async fn a_restart_that_is_called_off_does_not_come() {
+        let (events, mut sent) = mpsc::channel(1);
+        let timer = CancellationToken::new();
+        restart_later(&events, Event::Closing, timer.clone());
+        timer.cancel();
+        drop(events);
+        assert!(sent.recv().await.is_none());
+    }
+
     #[test]
     fn task_configurations_carry_their_class() {
         let config = Config::from([("file".to_owned(), "a".to_owned())]);
-        let configs = task_configs(&mut connector(), &config).unwrap();
+        let resolved = Resolved { config: config.clone(), hidden: Default::default() };
+        let configs = task_configs(&mut connector(), &resolved, &config).unwrap();
         assert_eq!(configs.len(), 1);
         assert_eq!(configs[0][TASK_CLASS], "org.apache.kafka.connect.file.FileStreamSourceTask");
         assert_eq!(configs[0]["file"], "a");

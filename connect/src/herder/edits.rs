@@ -80,7 +80,7 @@ impl Herder {
         config: Config,
         mode: PutMode,
     ) -> Result<(), HerderError> {
-        let (config, old) = self.checked(started, name, config, mode)?;
+        let (config, old) = self.checked(started, name, config, mode).await?;
         if old.is_some_and(|old| *old.config == config) {
             Ok(())
         } else {
@@ -97,7 +97,7 @@ impl Herder {
         mode: PutMode,
         initial: Option<TargetState>,
     ) -> Result<Put, HerderError> {
-        let (config, old) = self.checked(started, name, config, mode)?;
+        let (config, old) = self.checked(started, name, config, mode).await?;
         let changed = old.as_ref().is_none_or(|old| *old.config != config);
         if changed {
             for key in self.unknown_keys(&config) {
@@ -116,7 +116,7 @@ impl Herder {
     }
 
     /// A configuration as it is to be stored, and the connector as it is.
-    fn checked(
+    async fn checked(
         &self,
         started: &Started,
         name: &str,
@@ -137,7 +137,10 @@ impl Herder {
             let def = def_of(&self.plugins, &config);
             config = secret::restore(def.as_ref(), config, &old.config);
         }
-        let problems = self.problems(&config, old.as_ref().map(|old| &*old.config));
+        let (new, stored) = (config.clone(), old.as_ref().map(|old| old.config.clone()));
+        let check = move |herder: &Herder| herder.problems(&new, stored.as_deref());
+        let may_block = self.settings.providers().are_needed(&config);
+        let problems = if may_block { self.apart(check).await? } else { check(self) };
         if !problems.is_empty() {
             return Err(HerderError::InvalidConfig(problems));
         }
@@ -146,6 +149,10 @@ impl Herder {
 
     /// The problems of a configuration. Files that the connector has already may be anywhere.
     fn problems(&self, config: &Config, old: Option<&Config>) -> Vec<ConfigProblem> {
+        let missing = self.settings.providers().missing(config, old);
+        if !missing.is_empty() {
+            return missing;
+        }
         let files = |config| files(&self.plugins, config);
         if old.is_some_and(|old| files(old) == files(config)) {
             return Herder { files: None, ..self.clone() }.check(config);

@@ -78,6 +78,8 @@ pub struct Executor {
     pub status_topic: Str,
     connectors: HashMap<String, ConnectorHandle>,
     tasks: HashMap<TaskId, TaskHandle>,
+    /// Of tasks that have ended: cancelling one calls off the restart that may be waiting.
+    restarts: HashMap<TaskId, CancellationToken>,
     configs: Arc<ConfigOutbox>,
     statuses: Arc<StatusOutbox>,
 }
@@ -102,6 +104,7 @@ impl Executor {
             status_topic: Str::copy(status_topic),
             connectors: HashMap::new(),
             tasks: HashMap::new(),
+            restarts: HashMap::new(),
             configs: Arc::default(),
             statuses: Arc::default(),
         }
@@ -155,7 +158,8 @@ impl Executor {
             Event::TaskFailed { id, epoch, .. } | Event::TaskStopped { id, epoch }
                 if self.tasks.get(id).is_some_and(|handle| handle.epoch == *epoch) =>
             {
-                self.tasks.remove(id);
+                self.restarts.retain(|_, timer| !timer.is_cancelled());
+                self.restarts.extend(self.tasks.remove_entry(id).map(|(id, run)| (id, run.stop)));
                 self.progress.lock().remove(id);
             }
             Event::ConnectorFailed { name, epoch, .. }
@@ -189,6 +193,9 @@ impl Executor {
                 self.configs.put(name, (epoch, records));
             }
             Command::StartTask { id, epoch, spec, paused } => {
+                if let Some(timer) = self.restarts.remove(&id) {
+                    timer.cancel();
+                }
                 let stop = CancellationToken::new();
                 let (paused, pauses) = watch::channel(paused);
                 let progress = Arc::new(Progress::default());

@@ -1,4 +1,4 @@
-//! What the herder tells about connectors, in the JSON shapes of Kafka's REST API.
+//! What the herder reports about connectors, in the JSON shapes of Kafka's REST API.
 
 use serde::Serialize;
 

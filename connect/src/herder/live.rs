@@ -6,7 +6,8 @@ use std::sync::Arc;
 use super::error::HerderError;
 use super::service::Herder;
 use super::validate::OPERATORS_PREFIX;
-use crate::config::connector::CONNECTOR_CLASS;
+use crate::config::connector::{CONNECTOR_CLASS, NAME};
+use crate::config::secret::HIDDEN;
 use crate::config::{Config, ConfigInfos, ConfigProblem};
 
 /// Most checks at a time. One that is over its time still has its thread, and counts until it ends.
@@ -20,7 +21,13 @@ impl Herder {
     pub async fn validate_live(&self, config: Config) -> Result<ConfigInfos, HerderError> {
         self.apart(move |herder| {
             let mut infos = herder.validate(&config);
-            if infos.error_count == 0 {
+            let stored = config.get(NAME).and_then(|name| herder.entry(name).ok());
+            let stored = stored.as_ref().map(|entry| &*entry.config);
+            for problem in herder.settings.providers().missing(&config, stored) {
+                infos.refuse(problem);
+            }
+            // What was read over REST has no passwords to log in with.
+            if infos.error_count == 0 && !config.values().any(|value| value == HIDDEN) {
                 herder.live_problems(&config).into_iter().for_each(|problem| infos.refuse(problem));
             }
             infos
@@ -56,23 +63,18 @@ impl Herder {
     }
 
     /// Runs a check on a thread that may block, within the time limit.
-    async fn apart<T: Send + 'static>(
+    pub(super) async fn apart<T: Send + 'static>(
         &self,
         check: impl FnOnce(&Herder) -> T + Send + 'static,
     ) -> Result<T, HerderError> {
         let (herder, limit) = (self.clone(), self.settings.validation_timeout());
         let checked = async {
             let place = Arc::clone(&self.live_checks).acquire_owned().await;
-            let (done, answer) = tokio::sync::oneshot::channel();
-            // Not a thread of tokio's: the process would wait for it before it ends.
-            let thread =
-                std::thread::Builder::new().name("validation".to_owned()).spawn(move || {
-                    let _place = place;
-                    // Who asked may have given up.
-                    let _ = done.send(check(&herder));
-                });
-            thread.ok()?;
-            answer.await.ok()
+            let check = move || {
+                let _place = place;
+                check(&herder)
+            };
+            crate::detached::run(check, drop).await
         };
         match tokio::time::timeout(limit, checked).await {
             Ok(Some(answer)) => Ok(answer),

@@ -41,3 +41,6 @@ pub(crate) use live::MAX_LIVE_CHECKS;
 pub use names::{State, TargetState, TaskId};
 pub use offsets::ConnectorOffset;
 pub use service::Herder;
+
+/// How the trace of a connector or task begins that has failed and that the worker will start again.
+pub const TRYING_AGAIN: &str = "trying again: ";

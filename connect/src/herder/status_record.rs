@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 
 use super::names::{State, TaskId};
 
-/// Whose status a record tells.
+/// Whose status a record holds.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StatusKey {
     Connector(String),

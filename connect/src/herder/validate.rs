@@ -69,7 +69,7 @@ fn problems(
     problems
 }
 
-/// A class that is missing is told by the definition; one that is not known is told here.
+/// A class that is missing is reported by the definition; one that is not known is reported here.
 fn unknown_class(plugins: &Plugins, config: &Config) -> Option<ConfigProblem> {
     let class = config.get(CONNECTOR_CLASS)?;
     if let Some(message) = plugins.how_to_get(class.trim()) {

@@ -40,14 +40,14 @@ impl Hidden {
         for (reference, value) in given {
             let (reference, trimmed) = (Arc::<str>::from(reference), value.trim());
             let quoted = format!("{trimmed:?}");
-            let forms = [&value, trimmed, &quoted[1..quoted.len() - 1]];
+            let forms = [trimmed, &quoted[1..quoted.len() - 1]];
             let mut forms: Vec<&str> =
                 forms.into_iter().chain(value.split(',').take(MAX_ITEMS).map(str::trim)).collect();
             forms.dedup();
             secrets.extend(forms.into_iter().filter(|form| !form.is_empty()).map(|form| Secret {
                 text: form.to_owned(),
                 reference: Arc::clone(&reference),
-                is_exact: form == value || form == trimmed,
+                is_exact: form == trimmed,
             }));
         }
         Hidden::sorted(secrets)
@@ -95,12 +95,14 @@ impl Hidden {
         problems.into_iter().map(hide).collect()
     }
 
-    /// A value that a connector has made for a task, and that is resolved again.
-    pub(super) fn in_config(&self, value: &str) -> String {
-        self.replace(value, |secret, _| secret.is_exact && secret.text.len() >= MIN_DISTINCT_BYTES)
+    /// A value that a connector has made for a task, and that is resolved again. `None` if a part of a secret would stay in it.
+    pub(super) fn in_config(&self, value: &str) -> Option<String> {
+        let is_distinct = |secret: &Secret| secret.text.len() >= MIN_DISTINCT_BYTES;
+        let stored = self.replace(value, |secret, _| secret.is_exact && is_distinct(secret));
+        (self.replace(&stored, |secret, _| is_distinct(secret)) == stored).then_some(stored)
     }
 
-    /// `counts` is also told whether a secret stands as a word of its own.
+    /// The second argument of `counts` is whether a secret stands as a word of its own.
     fn replace(&self, mut text: &str, counts: impl Fn(&Secret, bool) -> bool) -> String {
         let mut out = String::with_capacity(text.len());
         while let Some(c) = text.chars().next() {

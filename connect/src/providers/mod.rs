@@ -1,6 +1,6 @@
 //! Config providers: a configuration names a value as `${provider:path:key}` and does not hold it.
 //!
-//! * `reference`: finds references in a text; `resolve`: replaces them.
+//! * `reference`: finds references in a text; `resolve`: replaces them; `unresolve`: puts them back.
 //! * `env`, `files`: the providers that come with the worker.
 //! * `hidden`: keeps what they gave out of messages.
 //!
@@ -14,6 +14,7 @@ mod reference;
 mod resolve;
 #[cfg(test)]
 mod tests;
+mod unresolve;
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Replaces the references in a configuration by their values, and puts them back.
+//! Replaces the references in a configuration by their values.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -46,13 +46,38 @@ impl Providers {
         }
         let resolved = match providers.by_name.is_empty() {
             true => Resolved { config: properties, hidden: Hidden::default() },
-            false => providers.resolve(&properties)?,
+            false => match providers.missing(&properties, None) {
+                missing if missing.is_empty() => providers.resolve(&properties)?,
+                missing => return Err(missing),
+            },
         };
         providers.of_worker = resolved.hidden.clone();
         Ok((providers, resolved))
     }
 
-    /// Blocks. The problems are the references that stand for nothing.
+    /// The values that name a provider which this worker lacks, but for those that are `stored` already: they may be plain text.
+    pub(crate) fn missing(&self, config: &Config, stored: Option<&Config>) -> Vec<ConfigProblem> {
+        let problem = |(key, text): (&String, &String)| {
+            let mut named = references(text).map(|(_, reference)| reference.provider);
+            let name = named.find(|name| !self.by_name.contains_key(*name))?;
+            let why = format!(
+                "this worker has no config provider {name}; name it in the worker's {PROVIDERS}"
+            );
+            Some(ConfigProblem::invalid(key, why))
+        };
+        let new =
+            config.iter().filter(|(key, text)| stored.and_then(|old| old.get(*key)) != Some(*text));
+        new.filter_map(problem).collect()
+    }
+
+    /// Whether [`Providers::resolve`] would ask a provider.
+    pub(crate) fn are_needed(&self, config: &Config) -> bool {
+        let mut all = config.values().flat_map(|text| references(text));
+        all.any(|(_, reference)| self.by_name.contains_key(reference.provider))
+    }
+
+    /// Blocks. The problems are the references for which their provider has nothing. Text that names no provider of this worker
+    /// stays as it is.
     pub(crate) fn resolve(&self, config: &Config) -> Result<Resolved, Vec<ConfigProblem>> {
         let (mut resolved, mut problems) = (Config::new(), Vec::new());
         let mut given = Vec::new();
@@ -73,10 +98,13 @@ impl Providers {
         &self,
         config: &Arc<Config>,
     ) -> Result<Resolved, ConnectError> {
+        if !self.are_needed(config) {
+            return self.resolve(config).map_err(ConfigProblem::first);
+        }
         let (providers, config) = (self.clone(), Arc::clone(config));
-        match tokio::task::spawn_blocking(move || providers.resolve(&config)).await {
-            Ok(resolved) => resolved.map_err(ConfigProblem::first),
-            Err(_) => Err(ConnectError::fatal("a config provider panicked")),
+        match crate::detached::run(move || providers.resolve(&config), drop).await {
+            Some(resolved) => resolved.map_err(ConfigProblem::first),
+            None => Err(ConnectError::fatal("a config provider ended without an answer")),
         }
     }
 
@@ -87,32 +115,31 @@ impl Providers {
     ) -> Result<String, String> {
         let (mut out, mut done) = (String::new(), 0);
         for (at, reference) in references(text) {
+            let Some(provider) = self.by_name.get(reference.provider) else { continue };
             let bytes: usize = given.iter().map(|(_, value)| value.len()).sum();
             if given.len() >= MAX_REFERENCES || bytes > MAX_RESOLVED_BYTES {
                 return Err(format!(
                     "a configuration has at most {MAX_REFERENCES} references, for {MAX_RESOLVED_BYTES} bytes in all"
                 ));
             }
-            let value = self.get(reference)?;
+            let value = get(&**provider, reference)?;
             out.extend([&text[done..at], &value]);
             done = at + reference.text.len();
             given.push((reference.text.to_owned(), value));
         }
         Ok(out + &text[done..])
     }
+}
 
-    fn get(&self, Reference { text, provider, path, key }: Reference) -> Result<String, String> {
-        let Some(found) = self.by_name.get(provider) else {
-            return Err(format!(
-                "this worker has no config provider {provider} to replace {text}; name it in the worker's {PROVIDERS}"
-            ));
-        };
-        match found.get(path, key) {
-            Ok(value) => {
-                value.ok_or_else(|| format!("the config provider has no value for {text}"))
-            }
-            Err(error) => Err(format!("cannot replace {text}: {error}")),
-        }
+/// Without blanks and line ends around it: connectors trim what they read, and a task must get the same value as its connector.
+fn get(
+    provider: &dyn ConfigProvider,
+    Reference { text, path, key, .. }: Reference,
+) -> Result<String, String> {
+    match provider.get(path, key) {
+        Ok(Some(value)) => Ok(value.trim().to_owned()),
+        Ok(None) => Err(format!("the config provider has no value for {text}")),
+        Err(error) => Err(format!("cannot replace {text}: {error}")),
     }
 }
 
@@ -134,17 +161,5 @@ fn make(
     match def.parse(&config).1.into_iter().next() {
         Some(problem) => Err(problem.message),
         None => plugin.make(&config).map_err(|error| error.to_string()),
-    }
-}
-
-impl Resolved {
-    /// A task's configuration as it is stored: with the references of `written`, the connector's, for what was resolved.
-    pub(crate) fn unresolve(&self, written: &Config, task: Config) -> Config {
-        let as_written = |(key, value): (String, String)| {
-            let same = written.get(&key).filter(|_| self.config.get(&key) == Some(&value));
-            let value = same.cloned().unwrap_or_else(|| self.hidden.in_config(&value));
-            (key, value)
-        };
-        task.into_iter().map(as_written).collect()
     }
 }

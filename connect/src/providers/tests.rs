@@ -32,7 +32,7 @@ fn values_come_from_where_the_worker_allows() {
     std::fs::create_dir(&open).unwrap();
     std::fs::write(open.join("db"), "\u{feff}# shop\r\nuser : me\r\npass=a\\\r\n  \\u00e9\r\n")
         .unwrap();
-    std::fs::write(open.join("token"), "t0ken").unwrap();
+    std::fs::write(open.join("token"), " t0ken\r\n").unwrap();
     std::fs::write(open.join("large"), vec![b'a'; 2 << 20]).unwrap();
     std::fs::write(dir.path().join("closed"), "a=b").unwrap();
     std::os::unix::fs::symlink("../closed", open.join("link")).unwrap();
@@ -44,6 +44,7 @@ fn values_come_from_where_the_worker_allows() {
     };
     assert_eq!(resolve("${file:~/db:user}:${file:~/db:pass}@${topic}").unwrap(), "me:aé@${topic}");
     assert_eq!(resolve("${dir:~:token} ${env:CARGO_PKG_NAME}").unwrap(), "t0ken connect");
+    assert_eq!(resolve("x${vault:a:b}${dir:~:token}").unwrap(), "x${vault:a:b}t0ken");
     for (text, why) in [
         ("${env:PATH}", "allowlist.pattern"),
         ("${env:CARGO_PKG_NOTHING}", "no value"),
@@ -53,7 +54,6 @@ fn values_come_from_where_the_worker_allows() {
         ("${dir:~2:token}", "allowed.paths"),
         ("${dir:~:../closed}", "without a folder"),
         ("${dir:~:large}", "more than"),
-        ("${vault:a:b}", "no config provider vault"),
     ] {
         assert!(resolve(text).unwrap_err().contains(why), "{text}: {:?}", resolve(text));
     }
@@ -83,9 +83,23 @@ fn references_take_the_place_of_values_again() {
     let resolved = Resolved { config: config(&[("max", "1")]), hidden };
     let task = config(&[("max", "1"), ("index", "1"), ("url", "me:s3\"cret@db")]);
     assert_eq!(
-        resolved.unresolve(&config(&[("max", "${a:count}")]), task),
+        resolved.unresolve(&config(&[("max", "${a:count}")]), task).unwrap(),
         config(&[("max", "${a:count}"), ("index", "1"), ("url", "me:${a:pass}@db")])
     );
+}
+
+#[test]
+fn a_part_of_a_value_is_not_stored_and_plain_text_is_not_rewritten() {
+    let given = [("${a:accounts}", "alice:pw1,bob:pw2"), ("${a:pass}", "shop")];
+    let hidden = Hidden::new(given.map(|(r, v)| (r.to_owned(), v.to_owned())).into());
+    let resolved = Resolved { config: Config::new(), hidden };
+    let written = config(&[("tables", "shop.orders, shop.items")]);
+    let stored = |value| resolved.unresolve(&written, config(&[("mine", value)]));
+    let refusal = stored("alice:pw1").unwrap_err().to_string();
+    assert!(refusal.contains("mine") && !refusal.contains("pw1"), "{refusal}");
+    assert_eq!(stored("alice:pw1,bob:pw2").unwrap()["mine"], "${a:accounts}");
+    assert_eq!(stored("shop.items").unwrap()["mine"], "shop.items");
+    assert_eq!(stored("shop").unwrap()["mine"], "${a:pass}");
 }
 
 proptest! {

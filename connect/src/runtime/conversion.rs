@@ -54,7 +54,7 @@ impl SourceConversion {
     /// `None` for a record that was given up.
     ///
     /// # Errors
-    /// When errors are not tolerated.
+    /// When errors are not tolerated, or a converter cannot reach what it fetches from.
     pub async fn convert(
         &self,
         record: &ConnectRecord,
@@ -72,12 +72,12 @@ impl SourceConversion {
         let written = convert(&self.errors, &**key, || {
             key.from_connect_with(topic, &mut headers, &record.key)
         });
-        let written = self.or_give_up(Stage::KeyConverter, topic, written.await).await;
+        let written = self.or_give_up(Stage::KeyConverter, topic, written.await?).await;
         let Some(key) = written? else { return Ok(None) };
         let written = convert(&self.errors, &**value, || {
             value.from_connect_with(topic, &mut headers, &record.value)
         });
-        let written = self.or_give_up(Stage::ValueConverter, topic, written.await).await;
+        let written = self.or_give_up(Stage::ValueConverter, topic, written.await?).await;
         let Some(value) = written? else { return Ok(None) };
         Ok(Some(ProducerRecord {
             topic: record.topic.clone(),
@@ -122,7 +122,7 @@ impl SinkConversion {
     /// `None` for a record that was given up.
     ///
     /// # Errors
-    /// When errors are not tolerated.
+    /// When errors are not tolerated, or a converter cannot reach what it fetches from.
     pub async fn convert(
         &self,
         partition: TopicPartition,
@@ -136,12 +136,12 @@ impl SinkConversion {
         let read = convert(&self.errors, &**key, || {
             key.to_connect_with(&topic, &raw.headers, raw.key.as_ref())
         });
-        let read = self.or_give_up(Stage::KeyConverter, consumed, read.await).await;
+        let read = self.or_give_up(Stage::KeyConverter, consumed, read.await?).await;
         let Some(key) = read? else { return Ok(None) };
         let read = convert(&self.errors, &**value, || {
             value.to_connect_with(&topic, &raw.headers, raw.value.as_ref())
         });
-        let read = self.or_give_up(Stage::ValueConverter, consumed, read.await).await;
+        let read = self.or_give_up(Stage::ValueConverter, consumed, read.await?).await;
         let Some(value) = read? else { return Ok(None) };
         let mut headers = Vec::with_capacity(raw.headers.len());
         for (name, bytes) in &raw.headers {

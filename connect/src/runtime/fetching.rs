@@ -8,21 +8,28 @@ use super::tolerance::ErrorHandler;
 const MAX_FETCHES: u32 = 100;
 
 /// Converts, and has the converter fetch what it lacks. Retriable errors are tried again as configured.
+///
+/// The inner error is the record's, for the error handler. The outer one ends the task: that a registry is away is no fault of the
+/// record, which must not be skipped for it.
 pub(super) async fn convert<T>(
     errors: &ErrorHandler,
     converter: &dyn Converter,
     mut operation: impl FnMut() -> Result<T, DataError>,
-) -> Result<T, ConnectError> {
+) -> Result<Result<T, ConnectError>, ConnectError> {
     for _ in 0..MAX_FETCHES {
         let what = match errors.retry(&mut operation).await {
             Err(ConnectError::Data(error)) if error.lacks().is_some() => {
                 error.lacks().unwrap_or_default().to_owned()
             }
-            result => return result,
+            result => return Ok(result),
         };
-        errors.retry_async(|| converter.fetch(&what)).await?;
+        match errors.retry_async(|| converter.fetch(&what)).await {
+            Ok(()) => {}
+            Err(error) if error.is_retriable() => return Err(error),
+            Err(error) => return Ok(Err(error)),
+        }
     }
-    Err(ConnectError::fatal(format!("the converter is not done after {MAX_FETCHES} fetches")))
+    Ok(Err(ConnectError::fatal(format!("the converter is not done after {MAX_FETCHES} fetches"))))
 }
 
 #[cfg(test)]
@@ -70,7 +77,7 @@ mod tests {
             let written = convert(&errors, &converter, || {
                 converter.from_connect("t", &SchemaAndValue::default())
             });
-            assert_eq!(written.await.is_ok(), works, "{count}");
+            assert_eq!(written.await.unwrap().is_ok(), works, "{count}");
         }
     }
 }

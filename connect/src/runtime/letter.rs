@@ -9,7 +9,7 @@ use super::tolerance::Incident;
 use crate::api::{ConnectError, RawRecord};
 use crate::herder::names::TaskId;
 
-/// Kafka's prefix of the headers that tell what went wrong.
+/// Kafka's prefix of the headers that say what went wrong.
 const PREFIX: &str = "__connect.errors.";
 
 /// Longest message of an error, in characters: it may quote the record, which may be of any size.
@@ -17,7 +17,7 @@ const MAX_MESSAGE: usize = 1_000;
 
 pub(super) type Header = (Str, Option<Bytes>);
 
-/// The record with its headers, and where asked for those that tell what went wrong.
+/// The record with its headers, and where asked for those that say what went wrong.
 pub(super) fn whole(
     topic: &Str,
     (raw, timestamp_ms): (&RawRecord, Option<i64>),

@@ -64,7 +64,7 @@ impl SinkRun {
         self.begin(at, partitions).await
     }
 
-    /// Tells the task of partitions, which begin at their committed offsets unless it wants something else. Returns those
+    /// Gives the task partitions, which begin at their committed offsets unless it wants something else. Returns those
     /// that begin elsewhere.
     async fn begin(
         &mut self,

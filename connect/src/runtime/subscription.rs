@@ -67,7 +67,7 @@ impl Pattern {
 
     fn matches(&self, topic: &str) -> bool {
         self.regex.matches(topic).unwrap_or_else(|error| {
-            tracing::warn!(topic, %error, "cannot tell whether a topic matches topics.regex; it is not read");
+            tracing::warn!(topic, %error, "cannot decide whether a topic matches topics.regex; it is not read");
             false
         })
     }

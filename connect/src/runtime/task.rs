@@ -1,4 +1,4 @@
-//! Starts a task with everything it needs, watches over it, and tells what became of it.
+//! Starts a task with everything it needs, watches over it, and reports what became of it.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ use crate::config::connector::{
     CONNECTOR_CLASS, DLQ_CONTEXT_HEADERS, DLQ_REPLICATION_FACTOR, DLQ_TOPIC, TOPICS,
 };
 use crate::config::{Config, ConfigProblem, Parsed};
-use crate::herder::connector_run::{panic_message, restart_later};
+use crate::herder::connector_run::{overdue, panic_message, restart_later, trace};
 use crate::herder::executor::{Message, Shared};
 use crate::herder::machine::{Epoch, Event, TaskSpec};
 use crate::herder::names::TaskId;
@@ -53,18 +53,15 @@ pub async fn supervise(shared: Arc<Shared>, start: TaskStart) {
     let (stop, events) = (start.stop.clone(), start.events.clone());
     let graceful = shared.settings.graceful_timeout;
     let mut task = tokio::spawn(run_resolved(shared, start));
-    let overdue = async {
-        stop.cancelled().await;
-        tokio::time::sleep(graceful).await;
-    };
     let result = tokio::select! {
         result = &mut task => result,
-        () = overdue => {
+        () = overdue(&stop, graceful) => {
             tracing::warn!(task = %id, "the task did not stop in time and was cut off");
             task.abort();
             task.await
         }
     };
+    let mut restart = None;
     let event = match result {
         Ok(Ok(())) => Event::TaskStopped { id, epoch },
         Ok(Err(error)) if stop.is_cancelled() => {
@@ -73,16 +70,19 @@ pub async fn supervise(shared: Arc<Shared>, start: TaskStart) {
         }
         Ok(Err(error)) => {
             tracing::error!(task = %id, %error, "the task failed");
-            if error.is_retriable() {
-                restart_later(&events, Event::RestartTask { id: id.clone() });
-            }
-            Event::TaskFailed { id, epoch, trace: error.to_string() }
+            restart = error.is_retriable().then(|| Event::RestartTask { id: id.clone() });
+            Event::TaskFailed { id, epoch, trace: trace(&error) }
         }
         Err(error) if error.is_cancelled() => Event::TaskStopped { id, epoch },
         Err(_) => Event::TaskFailed { id, epoch, trace: "the task panicked".to_owned() },
     };
     // Nobody listens any more only when the worker is gone.
     let _ = events.send(Message::Event(event)).await;
+    // The executor keeps `stop` until it is cancelled, to call off the restart if the task is started before.
+    match restart {
+        Some(restart) => restart_later(&events, restart, stop),
+        None => stop.cancel(),
+    }
 }
 
 /// Runs a task with the values that its configurations refer to. None of them is in the error that it ends with.

@@ -78,19 +78,19 @@ async fn a_broken_record_fails_its_task_alone_and_a_restart_after_repair_goes_on
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_missing_file_is_told_and_an_unreadable_one_fails_the_task() {
+async fn a_missing_file_is_note_and_an_unreadable_one_fails_the_task() {
     let mut platform = Platform::start().await;
     let config = json!({ "connector.class": "FileStreamSource", "file": "in.txt", "topic": "t" });
     assert_eq!(platform.put("/connectors/source/config", Some(config)).await.0, 201);
-    let told = crate::support::eventually("note", || async {
+    let note = crate::support::eventually("note", || async {
         let (_, status) = platform.get("/connectors/source/status").await;
         let message = status["tasks"][0]["message"].as_str().map(str::to_owned);
         message.ok_or_else(|| status.to_string())
     })
     .await;
-    assert!(told.contains("in.txt, which does not exist"), "{told}");
+    assert!(note.contains("in.txt, which does not exist"), "{note}");
     let idle = platform.herder().idle("source").await.unwrap();
-    assert_eq!(idle, connect::Idle::Busy(told));
+    assert_eq!(idle, connect::Idle::Busy(note));
 
     std::fs::create_dir(platform.file("in.txt")).unwrap();
     let task = platform.until_state("source", Some(0), "FAILED").await;

@@ -12,6 +12,7 @@ async fn start(validation_timeout_ms: &str) -> Platform {
     let mut platform = Platform::without_worker().await;
     let mut config = platform.worker_config();
     shop::add_to(&mut config);
+    config.properties.insert("task.shutdown.graceful.timeout.ms".into(), "1000".into());
     config
         .properties
         .insert("connector.validation.timeout.ms".into(), validation_timeout_ms.into());
@@ -32,7 +33,10 @@ async fn a_person_is_refused_and_what_is_declared_waits_for_its_database() {
 
     config["vltava.dev/object"] = json!("shop/a");
     platform.create("a", config).await;
-    assert_eq!(platform.until_state("a", None, "FAILED").await["trace"], "the database is not up");
+    assert_eq!(
+        platform.until_state("a", None, "FAILED").await["trace"],
+        "trying again: the database is not up"
+    );
     std::fs::write(platform.file("new"), "p\norders\n").unwrap();
     std::fs::rename(platform.file("new"), &database).unwrap();
     platform.until_state("a", Some(0), "RUNNING").await;
@@ -59,5 +63,31 @@ async fn a_check_that_hangs_is_given_up() {
         assert!(status == 500 && answer.to_string().contains("within 50 ms"), "{answer}");
     }
     assert_eq!(platform.get("/connectors").await.1, json!([]));
+    platform.stop_worker().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_connector_whose_start_hangs_is_replaced() {
+    let mut platform = start("60000").await;
+    let database = platform.file("db");
+    append(&database, "p\norders\n");
+    let good = json!({ "connector.class": "Shop", "database": database, "pass": "p" });
+    let mut bad = good.clone();
+    bad["start.hangs"] = json!("true");
+    platform.create("a", bad.clone()).await;
+    platform.create("b", bad).await;
+    assert_eq!(platform.put("/connectors/a/config", Some(good)).await.0, 200);
+    platform.until_state("a", Some(0), "RUNNING").await;
+    platform.stop_worker().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_hidden_password_is_not_used_to_log_in() {
+    let mut platform = start("60000").await;
+    let database = platform.file("db");
+    append(&database, "p\n");
+    let config =
+        json!({ "name": "a", "connector.class": "Shop", "database": database, "pass": "[hidden]" });
+    assert_eq!(platform.put(VALIDATE, Some(config)).await.1["error_count"], 0);
     platform.stop_worker().await;
 }

@@ -4,6 +4,7 @@ mod conformance;
 mod crash;
 mod dead_letters;
 mod errors;
+mod fetching;
 mod internal_topics;
 mod live;
 mod offsets;

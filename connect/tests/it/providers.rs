@@ -61,3 +61,28 @@ async fn a_secret_is_used_and_never_shown() {
     }
     platform.stop_worker().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn stored_text_that_looks_like_a_reference_stays_text() {
+    let mut platform = Platform::start().await;
+    platform.stop_worker().await;
+    let mut config = json!({ "name": "a", "connector.class": "FileStreamSink", "file": "out", "topics": "t", "other": "${env:A}" });
+    let producer = client::Producer::new(&platform.client(), client::ProducerConfig::default());
+    let record = client::ProducerRecord {
+        topic: "connect-configs".into(),
+        key: Some("connector-a".into()),
+        value: Some(json!({ "properties": config }).to_string().into()),
+        ..Default::default()
+    };
+    producer.send(record).await.unwrap().await.unwrap();
+    platform.produce("t", &[Some("one")]).await;
+    platform.start_worker().await;
+    platform.until_lines("out", &["one"]).await;
+
+    config["errors.log.enable"] = json!("true");
+    assert_eq!(platform.put("/connectors/a/config", Some(config.clone())).await.0, 200);
+    config["other"] = json!("${env:B}");
+    let (status, answer) = platform.put("/connectors/a/config", Some(config)).await;
+    assert!(status == 400 && answer.to_string().contains("no config provider env"), "{answer}");
+    platform.stop_worker().await;
+}

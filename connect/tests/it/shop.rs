@@ -49,6 +49,9 @@ impl Connector for Shop {
     }
 
     fn start(&mut self, context: ConnectorContext, config: &Config) -> Result<(), ConnectError> {
+        while config.contains_key("start.hangs") {
+            std::thread::park();
+        }
         let (mut known, config) = (tables(config)?, config.clone());
         let (watching, ended) = channel();
         self.watching = Some(watching);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use connect::api::Uses;
-use connect::herder::TargetState;
+use connect::herder::{TRYING_AGAIN, TargetState};
 use connect::plugins::Plugins;
 use crds::{ConnectorSpec, ConnectorState};
 
@@ -75,14 +75,26 @@ pub(super) fn uses(connector: &Declared<ConnectorSpec>) -> Uses {
     PLUGINS.uses(&config)
 }
 
-/// Topics that the connector writes, as far as its configuration tells.
+/// Topics that the connector writes, as far as its configuration shows.
 pub(crate) fn outputs(connector: &Declared<ConnectorSpec>) -> Vec<String> {
     uses(connector).topics_written
 }
 
-/// Topics that the connector reads, as far as its configuration tells.
+/// Topics that the connector reads, as far as its configuration shows.
 pub(crate) fn inputs(connector: &Declared<ConnectorSpec>) -> Vec<String> {
     read_topics(connector).into_iter().map(|(topic, _)| topic).collect()
+}
+
+/// Whether the connector reads topics that only the worker can name: by a pattern or a reference.
+pub(crate) fn has_unknown_inputs(connector: &Declared<ConnectorSpec>) -> bool {
+    let config = &connector.spec.config;
+    config.get("topics.regex").is_some_and(|pattern| !pattern.trim().is_empty())
+        || config.get("topics").is_some_and(|topics| topics.contains("${"))
+}
+
+/// A source reads no topics.
+pub(crate) fn is_source(connector: &Declared<ConnectorSpec>) -> bool {
+    !has_unknown_inputs(connector) && inputs(connector).is_empty()
 }
 
 fn read_topics(connector: &Declared<ConnectorSpec>) -> Vec<(String, crate::up::object::Place)> {
@@ -123,6 +135,9 @@ pub(crate) fn target(state: ConnectorState) -> TargetState {
 
 fn status(connector: &Declared<ConnectorSpec>, found: &ActualConnector) -> Status {
     if let Some(failure) = &found.failure {
+        if failure.starts_with(TRYING_AGAIN) {
+            return Status::reconciling(failure.clone());
+        }
         let message = format!(
             "{failure}; correct the configuration, or restart it through Connect's REST API once the cause is gone"
         );

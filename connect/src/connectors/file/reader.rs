@@ -1,7 +1,7 @@
 //! Follows a text file: complete lines from a byte position on, as they are appended.
 //!
 //! A file may be replaced by an edited copy (as editors do) and is read on. Another file in its place is read from its start,
-//! and so is one that was made shorter; the log and the task's status say so. What counts as the same file is told in
+//! and so is one that was made shorter; the log and the task's status say so. What counts as the same file is described in
 //! [`super::identity`], and how text is read in [`super::text`].
 //!
 //! * `file`: which file is read.

@@ -2,8 +2,8 @@
 //!
 //! As in Kafka: the source partition is `{"filename": <file>}`, the source offset `{"position": <byte>}`, the value is
 //! the line without its ending (`\n`, `\r\n` or `\r`) as a string, and there is no key. A line is delivered once its ending is
-//! written. A file that does not exist is waited for, which the task's status tells; one that cannot be read makes the
-//! task FAILED. What happens to a file that is truncated or replaced is told in [`super::reader`]. Beside Kafka's keys there is
+//! written. A file that does not exist is waited for, which the task's status shows; one that cannot be read makes the
+//! task FAILED. What happens to a file that is truncated or replaced is described in [`super::reader`]. Beside Kafka's keys there is
 //! `encoding`, and beside its offset a checksum ([`super::offset`]).
 
 use super::offset::FileOffset;

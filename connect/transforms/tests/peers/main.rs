@@ -114,20 +114,20 @@ fn every_class_does_what_kafkas_does() {
             let at = (0..RECORDS_PER_CASE).find(|at| ours[at] != kafkas[at]).unwrap_or(0);
             let of = |all: &Json| all.get(at).unwrap_or(all).to_string();
             let (config, record) = (&case.config, &case.json()["records"][at]);
-            let told = format!(
+            let report = format!(
                 "{config:?}\n  in     {record}\n  ours   {}\n  Kafka  {}",
                 of(&ours),
                 of(&kafkas)
             );
-            differences.entry(class).or_default().push(told);
+            differences.entry(class).or_default().push(report);
         }
     }
-    for (class, told) in &mut differences {
-        told.sort_by_key(String::len);
+    for (class, report) in &mut differences {
+        report.sort_by_key(String::len);
         eprintln!(
             "{class} differs in {} cases, such as {}",
-            told.len(),
-            told[..told.len().min(3)].join("\n")
+            report.len(),
+            report[..report.len().min(3)].join("\n")
         );
     }
     assert!(differences.is_empty(), "with SEED={seed}");

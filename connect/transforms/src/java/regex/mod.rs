@@ -67,7 +67,7 @@ impl Regex {
     /// Whether the whole text matches.
     ///
     /// # Errors
-    /// When that takes too long to tell.
+    /// When that takes too long to decide.
     pub fn matches(&self, text: &str) -> Result<bool, TooManySteps> {
         let text: Vec<char> = text.chars().collect();
         Ok(Run::new(&self.program, &text).match_at(0, 0, Some(text.len()))?.is_some())

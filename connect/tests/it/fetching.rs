@@ -1,0 +1,68 @@
+//! A converter whose registry is away.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use bytes::Bytes;
+use connect::api::{Converter, ConverterPlugin, DataError, Plugin, Role, SchemaAndValue};
+use connect::config::{Config, ConfigDef};
+use futures_util::future::BoxFuture;
+use serde_json::json;
+
+use crate::support::{Platform, append};
+
+#[derive(Clone, Debug, Default)]
+struct Registry {
+    is_up: Arc<AtomicBool>,
+}
+
+impl Registry {
+    fn when_up<T: Default>(&self, otherwise: DataError) -> Result<T, DataError> {
+        self.is_up.load(Ordering::Relaxed).then(T::default).ok_or(otherwise)
+    }
+}
+
+impl Converter for Registry {
+    fn from_connect(&self, _: &str, _: &SchemaAndValue) -> Result<Option<Bytes>, DataError> {
+        self.when_up(DataError::lacking("no schema", "1".to_owned()))
+    }
+
+    fn to_connect(&self, _: &str, _: Option<&Bytes>) -> Result<SchemaAndValue, DataError> {
+        self.when_up(DataError::lacking("no schema", "1".to_owned()))
+    }
+
+    fn fetch<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<(), DataError>> {
+        Box::pin(std::future::ready(self.when_up(DataError::retriable("the registry is away"))))
+    }
+}
+
+impl ConverterPlugin for Registry {
+    fn config_def(&self) -> ConfigDef {
+        ConfigDef::new()
+    }
+
+    fn make(&self, _: Role, _: &Config) -> Result<Box<dyn Converter>, DataError> {
+        Ok(Box::new(self.clone()))
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_record_is_skipped_while_the_registry_is_away() {
+    let mut platform = Platform::without_worker().await;
+    let (mut worker, registry) = (platform.worker_config(), Registry::default());
+    worker.plugins.add([Plugin::Converter("Registry", Arc::new(registry.clone()))]);
+    platform.start_worker_with(worker).await;
+    platform.produce("t", &[Some("a")]).await;
+    append(&platform.file("in"), "b\n");
+    for (name, class, topic) in
+        [("in", "FileStreamSource", "topic"), ("out", "FileStreamSink", "topics")]
+    {
+        let config = json!({ "connector.class": class, "file": name, topic: "t", "key.converter": "Registry", "errors.tolerance": "all" });
+        platform.create(name, config).await;
+        let failed = platform.until_state(name, Some(0), "FAILED").await;
+        assert_eq!(failed["trace"], "trying again: the registry is away");
+    }
+    registry.is_up.store(true, Ordering::Relaxed);
+    platform.until_lines("out", &["a", "b"]).await;
+    platform.stop_worker().await;
+}
