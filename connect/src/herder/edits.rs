@@ -149,10 +149,6 @@ impl Herder {
 
     /// The problems of a configuration. Files that the connector has already may be anywhere.
     fn problems(&self, config: &Config, old: Option<&Config>) -> Vec<ConfigProblem> {
-        let missing = self.settings.providers().missing(config, old);
-        if !missing.is_empty() {
-            return missing;
-        }
         let files = |config| files(&self.plugins, config);
         if old.is_some_and(|old| files(old) == files(config)) {
             return Herder { files: None, ..self.clone() }.check(config);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::error::HerderError;
 use super::service::Herder;
 use super::validate::OPERATORS_PREFIX;
-use crate::config::connector::{CONNECTOR_CLASS, NAME};
+use crate::config::connector::CONNECTOR_CLASS;
 use crate::config::secret::HIDDEN;
 use crate::config::{Config, ConfigInfos, ConfigProblem};
 
@@ -21,11 +21,6 @@ impl Herder {
     pub async fn validate_live(&self, config: Config) -> Result<ConfigInfos, HerderError> {
         self.apart(move |herder| {
             let mut infos = herder.validate(&config);
-            let stored = config.get(NAME).and_then(|name| herder.entry(name).ok());
-            let stored = stored.as_ref().map(|entry| &*entry.config);
-            for problem in herder.settings.providers().missing(&config, stored) {
-                infos.refuse(problem);
-            }
             // What was read over REST has no passwords to log in with.
             if infos.error_count == 0 && !config.values().any(|value| value == HIDDEN) {
                 herder.live_problems(&config).into_iter().for_each(|problem| infos.refuse(problem));

@@ -13,7 +13,7 @@ use super::info::{ConnectorInfo, ConnectorState, ConnectorStatus, TaskInfo, Task
 use super::machine::Machine;
 use super::names::{TargetState, TaskId};
 use super::status_record::StatusKey;
-use super::validate::{def_of, unknown_keys, validate};
+use super::validate::{def_of, unknown_keys, validate_change};
 use crate::config::connector::CONNECTOR_CLASS;
 use crate::config::{Config, ConfigInfos, ConfigProblem, secret};
 use crate::kafka::TopicLog;
@@ -106,7 +106,10 @@ impl Herder {
 
     /// Checks a configuration; nothing is written. Answers before the worker has started, too.
     pub fn validate(&self, config: &Config) -> ConfigInfos {
-        let mut infos = validate(&self.plugins, &self.settings, config);
+        let stored =
+            config.get(crate::config::connector::NAME).and_then(|name| self.entry(name).ok());
+        let stored = stored.as_ref().map(|entry| &*entry.config);
+        let mut infos = validate_change(&self.plugins, &self.settings, config, stored);
         let outside = self.files.as_ref().map(|files| files.problems(&self.plugins, config));
         outside.into_iter().flatten().for_each(|problem| infos.refuse(problem));
         infos

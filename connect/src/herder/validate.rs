@@ -22,6 +22,16 @@ pub fn def_of(plugins: &Plugins, config: &Config) -> Option<ConfigDef> {
 
 /// Checks a configuration. One without a known class has that as its only error.
 pub fn validate(plugins: &Plugins, settings: &WorkerSettings, config: &Config) -> ConfigInfos {
+    validate_change(plugins, settings, config, None)
+}
+
+/// As [`validate`], for a connector that may have a `stored` configuration.
+pub(super) fn validate_change(
+    plugins: &Plugins,
+    settings: &WorkerSettings,
+    config: &Config,
+    stored: Option<&Config>,
+) -> ConfigInfos {
     let class = config.get(CONNECTOR_CLASS).map(|class| class.trim()).unwrap_or_default();
     let Some((class, connector)) = plugins.connector(class) else {
         return ConfigInfos::check(class, &source_def(), config, |_| {
@@ -29,7 +39,10 @@ pub fn validate(plugins: &Plugins, settings: &WorkerSettings, config: &Config) -
         });
     };
     let def = full_def(connector.kind(), connector.connector());
-    let problems = match settings.providers().resolve(config) {
+    let missing = settings.providers().missing(config, stored);
+    let resolved =
+        if missing.is_empty() { settings.providers().resolve(config) } else { Err(missing) };
+    let problems = match resolved {
         Ok(resolved) => resolved.hidden.in_problems(problems(
             plugins,
             settings,
