@@ -89,7 +89,7 @@ impl Database {
     }
 }
 
-async fn within<T>(
+pub(crate) async fn within<T>(
     time: Duration,
     call: impl Future<Output = Result<T, Failure>>,
 ) -> Result<T, Failure> {

@@ -1,4 +1,4 @@
-//! What can go wrong with a database, told apart by what the connectors do about it.
+//! What can go wrong with a database, grouped by what the connectors do about it.
 
 /// A failure with its message for people, which has no password in it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -20,12 +20,16 @@ pub(crate) enum Failure {
 impl Failure {
     /// The same failure, with what was tried before its message.
     pub(crate) fn during(mut self, what: impl std::fmt::Display) -> Failure {
+        *self.message() = format!("failed to {what}: {self}");
+        self
+    }
+
+    pub(crate) fn message(&mut self) -> &mut String {
         let (Failure::NoTable(message)
         | Failure::Row(message)
         | Failure::Config(message)
-        | Failure::Passing(message)) = &mut self;
-        *message = format!("failed to {what}: {message}");
-        self
+        | Failure::Passing(message)) = self;
+        message
     }
 }
 

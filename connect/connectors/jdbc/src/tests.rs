@@ -12,7 +12,7 @@ fn config(pairs: &str) -> Config {
 }
 
 #[test]
-fn a_problem_is_told_at_its_key() {
+fn a_problem_is_reported_at_its_key() {
     let source = JdbcSourceConnector::default();
     let cases: [(&dyn Connector, &str, &str); 15] = [
         (&source, "", "mode"),

@@ -49,8 +49,8 @@ pub(crate) enum Watch {
 /// Work may pass from `running` to `held` under another name, never back; so `running` is listed first.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct OpenWork {
-    /// PostgreSQL's transactions, MySQL's statements. Where a name is used again and again, the earliest time at which its present
-    /// bearer can have begun tells them apart.
+    /// PostgreSQL's transactions, MySQL's statements. Where a name is used again and again, it comes with the earliest time at which
+    /// the work that has it now can have begun.
     pub(crate) running: BTreeMap<String, Option<Instant>>,
     /// PostgreSQL's prepared transactions, MySQL's transactions that have written.
     pub(crate) held: BTreeSet<String>,
@@ -81,6 +81,11 @@ pub(crate) trait Dialect: Send + Sync + std::fmt::Debug {
     /// An expression in the form in which [`Session::query`] can read it.
     fn readable(&self, expression: String, type_: SqlType) -> String;
 
+    /// A timestamp column, with null in the place of values that are read as null.
+    fn real_timestamp(&self, column: String) -> String {
+        column
+    }
+
     /// The type of a new column; none where the database has no such.
     fn column_type(&self, type_: SqlType, is_key: bool, is_array: bool) -> Option<String>;
 
@@ -103,7 +108,7 @@ pub(crate) trait Session: Send {
     /// Runs a statement without parameters.
     fn run<'a>(&'a mut self, sql: &'a str) -> Answer<'a, ()>;
 
-    /// Runs a statement that is likely to come again.
+    /// Runs a statement that is likely to come again in the same transaction.
     fn execute<'a>(&'a mut self, sql: &'a str, parameters: &'a [&'a Cell]) -> Answer<'a, ()>;
 
     fn query<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> Answer<'a, Rows<'a>>;
@@ -113,7 +118,7 @@ pub(crate) trait Session: Send {
 
     fn open_work(&mut self, watch: Watch) -> Answer<'_, OpenWork>;
 
-    /// Says farewell, so that the server logs no lost connection.
+    /// Ends the session, so that the server logs no lost connection.
     fn close(self: Box<Self>) -> BoxFuture<'static, ()>;
 
     /// All rows of a small result.

@@ -11,6 +11,7 @@ use super::keys::{CREATE, EVOLVE};
 use super::layout::Layout;
 use super::settings::{Action, Settings};
 use crate::cell::{Column, SqlType, find_column};
+use crate::database::within;
 use crate::dialect::Session;
 use crate::error::Failure;
 use crate::table::TableName;
@@ -53,7 +54,9 @@ impl Catalog {
             Some(at) => self.0.remove(at),
             None => {
                 let fitted = match Layout::new(settings, record) {
-                    Ok(layout) => fit(settings, session, layout).await?,
+                    Ok(layout) => {
+                        within(settings.time_limit(), fit(settings, session, layout)).await?
+                    }
                     Err(error) => Err(error),
                 };
                 // A table may have come, in which deletes have something to do.
@@ -73,11 +76,6 @@ impl Catalog {
         let fitted = known.fitted.clone();
         self.0.push(known);
         Ok(fitted)
-    }
-
-    /// Forgets what a table lacked: somebody may have added it since.
-    pub(super) fn forget_lacks(&mut self) {
-        self.0.retain(|known| matches!(known.fitted, Ok(Some(_))));
     }
 }
 

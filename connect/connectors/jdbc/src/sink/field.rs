@@ -88,7 +88,7 @@ impl Field {
             (Value::Int32(days), SqlType::Date) => Cell::Date(*days),
             (Value::Int32(ms), SqlType::Time) => Cell::Time(i64::from(*ms) * 1000),
             (Value::Int64(ms), SqlType::WallClock) => {
-                settings.database.zone.fit(Cell::Instant(ms.saturating_mul(1000)), self.column_type)
+                settings.database.zone.fit(Cell::Instant(ms.checked_mul(1000)?), self.column_type)
             }
             (Value::Bytes(unscaled), SqlType::Decimal(Some((_, scale)))) => {
                 let mut digits = logical::decimal_to_string(unscaled, scale)?;

@@ -12,6 +12,9 @@ use crate::error::Problem;
 use crate::keys::Values;
 use crate::table::TableName;
 
+/// Longest time for a transaction or for a change of a table, unless the URL has `socketTimeout`.
+const TIME_LIMIT: Duration = Duration::from_secs(120);
+
 const KAFKA_COLUMNS: [&str; 3] = ["__connect_topic", "__connect_partition", "__connect_offset"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,6 +100,10 @@ impl Settings {
             ));
         }
         self.table("topic").map(drop).map_err(|error| Problem::new(TABLE, error))
+    }
+
+    pub(super) fn time_limit(&self) -> Duration {
+        self.database.url.socket_timeout.unwrap_or(TIME_LIMIT)
     }
 
     /// The table of a topic. As in Confluent's connector, a dot in the topic parts a schema from a name.

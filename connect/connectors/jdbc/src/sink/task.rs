@@ -34,7 +34,6 @@ struct Running {
 struct Tries {
     done: SinkOffsets,
     failed_writes: usize,
-    failed_connects: usize,
     /// The last failure, and when to try again.
     pause: Option<(Failure, Instant)>,
 }
@@ -50,12 +49,13 @@ impl Running {
         // Taken out, so that a `put` that fails or is dropped leaves no open transaction behind.
         let mut writer = match self.writer.take() {
             Some(writer) => writer,
+            // An outage uses up no retries: the task has to go on by itself when the database is back.
             None => Writer::new(
                 self.settings
                     .database
                     .connect()
                     .await
-                    .map_err(|failure| self.connect_failed(failure))?,
+                    .map_err(|failure| self.pause(failure, self.settings.database.backoff))?,
             ),
         };
         let mut job =
@@ -68,15 +68,6 @@ impl Running {
             Err(Halt::Database(failure)) => Err(self.write_failed(failure)),
             Err(Halt::Intolerable(error)) => Err(error),
         }
-    }
-
-    /// Each try to write has `connection.attempts` attempts to connect.
-    fn connect_failed(&mut self, failure: Failure) -> ConnectError {
-        self.tries.failed_connects += 1;
-        if self.tries.failed_connects.is_multiple_of(self.settings.database.attempts) {
-            return self.write_failed(failure);
-        }
-        self.pause(failure, self.settings.database.backoff)
     }
 
     fn write_failed(&mut self, failure: Failure) -> ConnectError {

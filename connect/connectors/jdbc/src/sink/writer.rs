@@ -5,6 +5,7 @@ use connect_api::{ConnectError, DataError, ErrantRecordReporter, SinkOffsets, Si
 use super::catalog::Catalog;
 use super::settings::Settings;
 use super::statements::{Change, Statement};
+use crate::database::within;
 use crate::dialect::Session;
 use crate::error::Failure;
 
@@ -18,10 +19,9 @@ pub(super) enum Halt {
     Intolerable(#[from] ConnectError),
 }
 
-/// A connection, and what has been learned through it. After a [`Halt`] both are in doubt.
+/// A connection. After a [`Halt`] it is in doubt.
 pub(super) struct Writer {
     session: Box<dyn Session>,
-    catalog: Catalog,
 }
 
 /// One call of `put`.
@@ -48,7 +48,7 @@ impl Job<'_> {
 
 impl Writer {
     pub(super) fn new(session: Box<dyn Session>) -> Writer {
-        Writer { session, catalog: Catalog::default() }
+        Writer { session }
     }
 
     pub(super) async fn write(
@@ -56,14 +56,14 @@ impl Writer {
         job: &mut Job<'_>,
         records: &[SinkRecord],
     ) -> Result<(), Halt> {
-        self.catalog.forget_lacks();
+        // Made anew, because somebody may have altered a table since the last call.
+        let mut catalog = Catalog::default();
         let (mut batch, mut changes) = (Vec::new(), Vec::new());
         for record in records {
             if job.done.get(&record.original).is_some_and(|next| record.offset < *next) {
                 continue;
             }
-            let fitted =
-                self.catalog.layout(job.settings, &mut *self.session, &record.record).await?;
+            let fitted = catalog.layout(job.settings, &mut *self.session, &record.record).await?;
             let Some(layout) = fitted.transpose() else { continue };
             let change = layout
                 .and_then(|layout| Ok(Change { row: layout.row(job.settings, record)?, layout }));
@@ -90,17 +90,18 @@ impl Writer {
         records: &[&SinkRecord],
         changes: &[Change],
     ) -> Result<(), Halt> {
+        let limit = job.settings.time_limit();
         let (mut at, mut size) = (0, changes.len());
         while at < changes.len() {
             size = size.min(changes.len() - at);
-            match self.transaction(job.settings, &changes[at..at + size]).await {
+            match within(limit, self.transaction(job.settings, &changes[at..at + size])).await {
                 Ok(()) => {
                     job.finish(&records[at..at + size]);
                     at += size;
                     size *= 2;
                 }
                 Err(Failure::Row(message)) => {
-                    self.session.run("ROLLBACK").await?;
+                    within(limit, self.session.run("ROLLBACK")).await?;
                     if size > 1 {
                         size /= 2;
                     } else {

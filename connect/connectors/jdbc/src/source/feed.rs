@@ -1,6 +1,7 @@
 //! One table or the query, with how far it has been read.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use connect_api::{ConnectError, ConnectRecord, OffsetMap, OffsetReader, Schema, SourceRecord};
 use futures_util::TryStreamExt;
@@ -18,6 +19,10 @@ use crate::time::SECOND_US;
 
 /// A server reads the clock for a statement a moment before it lists the statement as running.
 const UNLISTED_US: i64 = 250_000;
+
+/// How far [`past`] is behind the clock at most, beside the delay that is configured.
+pub(super) const MAX_LAG: Duration =
+    Duration::from_micros((UNLISTED_US + SECOND_US).cast_unsigned());
 
 /// What a look at a table has found.
 #[derive(Debug)]
@@ -104,7 +109,7 @@ impl Feed {
         let mut rows = session.query(&query.sql, &query.parameters).await?;
         let mut batcher = Batcher::new(self.progress.position.clone(), settings.batch_rows);
         while let Some(row) = rows.try_next().await? {
-            let (position, bytes) = (plan.cursor.position(&row), row.iter().map(Cell::size).sum());
+            let (position, bytes) = (plan.position(&row)?, row.iter().map(Cell::size).sum());
             if let Some(batch) = batcher.push(plan.value(row)?, position, bytes) {
                 self.progress.deliver(settings, batch, out).await?;
             }
@@ -141,6 +146,6 @@ fn past(settings: &Settings, now: Cell, type_: SqlType) -> Result<Cell, Failure>
     match zone.fit(now, type_) {
         Cell::Instant(us) => Ok(Cell::Instant(earlier(us))),
         Cell::WallClock(us) => Ok(Cell::WallClock(zone.never_again(earlier(us)))),
-        _ => Err(Failure::Passing("the server does not tell the time".to_owned())),
+        _ => Err(Failure::Passing("the server does not return the time".to_owned())),
     }
 }

@@ -46,7 +46,7 @@ impl Horizon {
     }
 
     /// Whether every row up to the bound is visible to a query that begins now.
-    pub(super) fn is_settled(&self) -> bool {
+    pub(super) fn is_clear(&self) -> bool {
         self.awaited.is_some() && self.obstacle().is_none()
     }
 
@@ -79,22 +79,22 @@ mod tests {
     #[test]
     fn later_work_is_not_waited_for() {
         let mut horizon = Horizon::new(Instant::now());
-        assert!(!horizon.is_settled());
+        assert!(!horizon.is_clear());
         horizon.look(&open(&["a"], &[]));
         horizon.look(&open(&["b"], &["a prepared"]));
         assert_eq!(horizon.obstacle(), Some("a prepared"));
         horizon.look(&open(&["b", "c"], &["d"]));
-        assert!(horizon.is_settled());
+        assert!(horizon.is_clear());
     }
 
     #[test]
     fn the_next_statement_of_a_connection_is_later_work() {
         let observed = Instant::now();
         let mut horizon = Horizon::new(observed);
-        for (after_s, is_settled) in [(0, false), (1, true)] {
+        for (after_s, is_clear) in [(0, false), (1, true)] {
             let began = Some(observed + Duration::from_secs(after_s));
             horizon.look(&OpenWork { running: [("7".to_owned(), began)].into(), held: [].into() });
-            assert_eq!(horizon.is_settled(), is_settled);
+            assert_eq!(horizon.is_clear(), is_clear);
         }
     }
 
@@ -110,7 +110,7 @@ mod tests {
 
         /// Writers take the numbers 0, 1, 2 … and move on at any time, also between the reader's two lists.
         #[test]
-        fn nothing_below_a_settled_bound_is_open(steps in prop::collection::vec((0..6u8, 0..4usize), 0..200)) {
+        fn nothing_below_a_clear_bound_is_open(steps in prop::collection::vec((0..6u8, 0..4usize), 0..200)) {
             let mut writers: Vec<Writer> = Vec::new();
             let (mut waiting, mut running) = (None::<(usize, Horizon)>, None);
             for (step, which) in steps {
@@ -128,7 +128,7 @@ mod tests {
                         };
                         let held = numbers(Writer::Held).iter().map(|at| format!("held {at}")).collect();
                         horizon.look(&OpenWork { running: listed, held });
-                        if horizon.is_settled() {
+                        if horizon.is_clear() {
                             prop_assert!(writers[..*bound].iter().all(|writer| *writer == Writer::Committed));
                             waiting = None;
                         }

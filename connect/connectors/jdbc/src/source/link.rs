@@ -8,32 +8,36 @@ use crate::dialect::Session;
 
 pub(super) struct Link {
     session: Option<Box<dyn Session>>,
-    has_connected: bool,
     /// What the task's status says.
     pub(super) note: watch::Sender<Option<String>>,
 }
 
 impl Link {
-    pub(super) fn new(note: watch::Sender<Option<String>>) -> Link {
-        Link { session: None, has_connected: false, note }
+    /// The first connection. When it cannot be made the task ends, which shows a wrong URL or password, and the worker starts it again.
+    pub(super) async fn open(
+        database: &Database,
+        note: watch::Sender<Option<String>>,
+    ) -> Result<Link, ConnectError> {
+        let mut connected = database.connect().await;
+        for _ in 1..database.attempts {
+            if connected.is_ok() {
+                break;
+            }
+            tokio::time::sleep(database.backoff).await;
+            connected = database.connect().await;
+        }
+        let session = connected.map_err(|failure| ConnectError::retriable(failure.to_string()))?;
+        Ok(Link { session: Some(session), note })
     }
 
-    /// Fails only for a database that has never let this task in: then the configuration is likely to be wrong.
-    pub(super) async fn session(
-        &mut self,
-        database: &Database,
-    ) -> Result<&mut dyn Session, ConnectError> {
-        let mut attempts = 0;
+    /// Tries without end.
+    pub(super) async fn session(&mut self, database: &Database) -> &mut dyn Session {
         let session = loop {
             if let Some(session) = self.session.take() {
                 break session;
             }
-            attempts += 1;
             match database.connect().await {
                 Ok(session) => break session,
-                Err(error) if !self.has_connected && attempts >= database.attempts => {
-                    return Err(ConnectError::fatal(error.to_string()));
-                }
                 Err(error) => {
                     tracing::warn!(%error, "no connection to the database; trying again");
                     self.note.send_replace(Some(format!("{error}; trying again")));
@@ -41,8 +45,7 @@ impl Link {
                 }
             }
         };
-        self.has_connected = true;
-        Ok(&mut **self.session.insert(session))
+        &mut **self.session.insert(session)
     }
 
     /// After a failure the connection may be lost, or in the middle of a result.

@@ -25,7 +25,8 @@ async fn check_with(settings: &Settings, session: &mut dyn Session) -> Result<()
     };
     check_topics(&tables)?;
     for origin in Origin::all(settings, tables) {
-        let plan = origin.plan(settings, session, None).await;
+        let plan =
+            origin.plan(settings, session, None).await.map_err(|failure| settings.mask(failure));
         plan.map_err(|failure| Problem::new(key, failure.during(format_args!("read {origin}"))))?;
     }
     if let Some(watch) = settings.watch {

@@ -6,7 +6,9 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use connect_api::{ConnectError, ConnectorContext};
 use parking_lot::Mutex;
 
+use super::keys::STARTUP_LIMIT;
 use super::settings::Settings;
+use crate::error::Failure;
 use crate::table::TableName;
 
 #[derive(Debug, Default)]
@@ -24,7 +26,7 @@ pub(super) struct Monitor {
 }
 
 impl Monitor {
-    /// Waits for the first look. A database that does not answer is no error: it is asked again.
+    /// Fails without a first list, so that running tasks are not replaced by one without tables. The worker then tries again.
     pub(super) fn start(
         settings: Settings,
         context: ConnectorContext,
@@ -34,8 +36,13 @@ impl Monitor {
         let (shared, limit) = (Arc::clone(&known), settings.startup_limit);
         let follow = move || {
             loop {
-                let wait = look(&settings, &shared, &context);
-                let _ = looked.try_send(());
+                let result = look(&settings, &shared, &context);
+                let mut wait = settings.table_poll_interval;
+                if let Err(error) = &result {
+                    tracing::warn!(connector = %context.name, %error, "the tables are not known; trying again");
+                    wait = wait.min(settings.database.backoff);
+                }
+                let _ = looked.try_send(result);
                 if stopped.recv_timeout(wait) != Err(RecvTimeoutError::Timeout) {
                     return;
                 }
@@ -44,7 +51,10 @@ impl Monitor {
         let thread = std::thread::Builder::new().name("jdbc-tables".to_owned()).spawn(follow);
         thread
             .map_err(|error| ConnectError::fatal(format!("failed to start a thread: {error}")))?;
-        let _ = first_look.recv_timeout(limit);
+        let late = |_| Err(Failure::Passing(format!("no answer came within {STARTUP_LIMIT}")));
+        first_look.recv_timeout(limit).unwrap_or_else(late).map_err(|failure| {
+            ConnectError::retriable(failure.during("list the tables").to_string())
+        })?;
         Ok(Monitor { known, _running: running })
     }
 
@@ -55,27 +65,19 @@ impl Monitor {
     }
 }
 
-/// Gives the time until the next look.
 fn look(
     settings: &Settings,
     known: &Mutex<Known>,
     context: &ConnectorContext,
-) -> std::time::Duration {
-    let Settings { database, selection, table_poll_interval, .. } = settings;
-    match database.look(async |session| selection.list(database.dialect, session).await) {
-        Ok(tables) => {
-            let is_outdated = {
-                let mut known = known.lock();
-                std::mem::replace(&mut known.tables, tables) != known.tables && known.is_shared_out
-            };
-            if is_outdated {
-                context.request_tasks();
-            }
-            *table_poll_interval
-        }
-        Err(error) => {
-            tracing::warn!(connector = %context.name, %error, "the tables are not known; trying again");
-            database.backoff.min(*table_poll_interval)
-        }
+) -> Result<(), Failure> {
+    let Settings { database, selection, .. } = settings;
+    let tables = database.look(async |session| selection.list(database.dialect, session).await)?;
+    let is_outdated = {
+        let mut known = known.lock();
+        std::mem::replace(&mut known.tables, tables) != known.tables && known.is_shared_out
+    };
+    if is_outdated {
+        context.request_tasks();
     }
+    Ok(())
 }

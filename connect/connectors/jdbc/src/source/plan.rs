@@ -129,13 +129,31 @@ impl<'a> Plan<'a> {
     }
 
     fn timestamp(&self) -> Option<String> {
-        let mut names: Vec<String> =
-            self.cursor.timestamps.iter().map(|at| self.column(*at)).collect();
-        if names.len() > 1 { Some(format!("COALESCE({})", names.join(", "))) } else { names.pop() }
+        let real = |at: &usize| self.settings.database.dialect.real_timestamp(self.column(*at));
+        match &self.cursor.timestamps[..] {
+            [] => None,
+            // As it is, so that the database can use an index.
+            [only] => Some(self.column(*only)),
+            all => {
+                Some(format!("COALESCE({})", all.iter().map(real).collect::<Vec<_>>().join(", ")))
+            }
+        }
     }
 
     fn order(&self) -> Vec<String> {
         self.timestamp().into_iter().chain(self.cursor.number.map(|at| self.column(at))).collect()
+    }
+
+    /// Refuses a number that no offset can hold: a position without it would be before the first row.
+    pub(super) fn position(&self, row: &[Cell]) -> Result<Position, Failure> {
+        let position = self.cursor.position(row);
+        match self.cursor.number {
+            Some(at) if position.number.is_none() => Err(Failure::Row(format!(
+                "a number in the column {} does not fit the 64 bits of an offset; use another column or mode",
+                self.columns[at].name
+            ))),
+            _ => Ok(position),
+        }
     }
 
     pub(super) fn value(&self, row: Vec<Cell>) -> Result<SchemaAndValue, Failure> {

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::time::Instant;
 
 use connect_api::{ConnectError, SourceRecord};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 
 use super::feed::{Feed, Found};
 use super::keys::WAIT;
@@ -18,20 +18,20 @@ pub(super) struct Reader {
     pub(super) settings: Settings,
     pub(super) link: Link,
     pub(super) feeds: Vec<(Feed, Schedule)>,
+    /// Whether all that is known of has been sent to `out`.
+    pub(super) is_at_end: watch::Sender<bool>,
     pub(super) out: mpsc::Sender<Vec<SourceRecord>>,
 }
 
 impl Reader {
     /// Ends only with what makes the task fail.
     pub(super) async fn run(mut self) -> Result<Infallible, ConnectError> {
-        // A task without tables shows a wrong URL or password too.
-        self.link.session(&self.settings.database).await?;
         loop {
             // In this order: the open work is listed after the bounds are observed, and before the rows are read.
             self.observe().await?;
             self.look().await?;
             // Also here, because reading may take hours.
-            self.note();
+            self.report();
             self.read().await?;
             let now = Instant::now();
             let Some(next) =
@@ -43,7 +43,7 @@ impl Reader {
                 ));
                 return std::future::pending().await;
             };
-            self.note();
+            self.report();
             tokio::time::sleep_until(next.into()).await;
         }
     }
@@ -54,11 +54,12 @@ impl Reader {
             if !schedule.is_due(Instant::now()) {
                 continue;
             }
-            let session = self.link.session(&self.settings.database).await?;
+            let session = self.link.session(&self.settings.database).await;
+            schedule.begin(Instant::now());
             match feed.observe(&self.settings, session).await {
                 Ok(Found::Nothing) => schedule.done(&self.settings, Instant::now()),
                 Ok(Found::Rows(bound)) => schedule.found(&self.settings, bound, Instant::now()),
-                Err(failure) => self.fail(at, failure)?,
+                Err(failure) => self.fail(at, self.settings.mask(failure))?,
             }
         }
         Ok(())
@@ -71,7 +72,7 @@ impl Reader {
         let Some(watch) = self.settings.watch.filter(|_| !waiting.is_empty()) else {
             return Ok(());
         };
-        let open = open_work(self.link.session(&self.settings.database).await?, watch).await;
+        let open = open_work(self.link.session(&self.settings.database).await, watch).await;
         for at in waiting {
             match &open {
                 Ok(open) => self.feeds[at].1.look(open),
@@ -85,16 +86,18 @@ impl Reader {
         for at in 0..self.feeds.len() {
             let (feed, schedule) = &mut self.feeds[at];
             let Some(bound) = schedule.ready().cloned() else { continue };
-            let session = self.link.session(&self.settings.database).await?;
+            let session = self.link.session(&self.settings.database).await;
             match feed.read(&self.settings, session, bound, &self.out).await {
                 Ok(()) => schedule.done(&self.settings, Instant::now()),
-                Err(failure) => self.fail(at, failure)?,
+                Err(failure) => self.fail(at, self.settings.mask(failure))?,
             }
         }
         Ok(())
     }
 
-    fn note(&self) {
+    fn report(&self) {
+        let is_at_end = self.feeds.iter().all(|(_, schedule)| schedule.is_at_end());
+        self.is_at_end.send_replace(is_at_end && !self.feeds.is_empty());
         let now = Instant::now();
         let note = self.feeds.iter().find_map(|(feed, schedule)| schedule.note(&feed.origin, now));
         self.link.note.send_replace(note);

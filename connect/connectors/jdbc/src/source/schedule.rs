@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use super::feed::MAX_LAG;
 use super::horizon::Horizon;
 use super::settings::Settings;
 use crate::cell::Cell;
@@ -27,11 +28,24 @@ pub(super) struct Schedule {
     phase: Phase,
     /// The last failure, and how many have come in a row.
     failed: Option<(Failure, usize)>,
+    /// From when on a bound covers all rows that were there at the task's start; none once the search for such a bound has begun.
+    covered_from: Option<Instant>,
 }
 
 impl Schedule {
-    pub(super) fn new(now: Instant) -> Schedule {
-        Schedule { phase: Phase::Resting(now), failed: None }
+    pub(super) fn new(settings: &Settings, now: Instant) -> Schedule {
+        let lag = if settings.mode.timestamp { MAX_LAG } else { Duration::ZERO };
+        Schedule { phase: Phase::Resting(now), failed: None, covered_from: Some(now + lag) }
+    }
+
+    /// The search for a bound begins.
+    pub(super) fn begin(&mut self, now: Instant) {
+        self.covered_from.take_if(|from| *from <= now);
+    }
+
+    /// Whether the rows that were there at the start have been read, and no newer ones are known.
+    pub(super) fn is_at_end(&self) -> bool {
+        matches!(self, Schedule { phase: Phase::Resting(_), failed: None, covered_from: None })
     }
 
     pub(super) fn is_due(&self, now: Instant) -> bool {
@@ -53,7 +67,7 @@ impl Schedule {
     pub(super) fn look(&mut self, open: &OpenWork) {
         if let Phase::Waiting(bound, horizon) = &mut self.phase {
             horizon.look(open);
-            if horizon.is_settled() {
+            if horizon.is_clear() {
                 self.phase = Phase::Ready(bound.take());
             }
         }
@@ -66,7 +80,9 @@ impl Schedule {
 
     /// Everything that was found has been read.
     pub(super) fn done(&mut self, settings: &Settings, now: Instant) {
-        *self = Schedule::new(now + settings.poll_interval);
+        let next = now + settings.poll_interval;
+        self.phase = Phase::Resting(self.covered_from.map_or(next, |from| from.min(next)));
+        self.failed = None;
     }
 
     /// Gives the failure back when the task has to fail with it.

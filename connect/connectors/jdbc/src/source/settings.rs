@@ -10,12 +10,12 @@ use super::mapping::Mapping;
 use super::selection::{Selection, expression};
 use crate::database::Database;
 use crate::dialect::{Purpose, Watch};
-use crate::error::Problem;
+use crate::error::{Failure, Problem};
 use crate::keys::Values;
 use crate::table::TableName;
 use crate::url::Secret;
 
-/// Which columns tell new rows from old ones; none in mode `bulk`.
+/// Which columns show that a row is new; none in mode `bulk`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Mode {
     pub(super) timestamp: bool,
@@ -42,6 +42,7 @@ pub(super) struct Settings {
     pub(super) startup_limit: Duration,
     pub(super) batch_rows: usize,
     pub(super) retries: Option<usize>,
+    is_masked: bool,
     prefix: String,
 }
 
@@ -82,9 +83,20 @@ impl Settings {
             startup_limit: values.duration(STARTUP_LIMIT),
             batch_rows: values.count(BATCH),
             retries: values.limit(RETRIES),
+            is_masked: values.text(MASKED_QUERY).is_some(),
             prefix: values.text(PREFIX).unwrap_or_default().to_owned(),
             database,
         })
+    }
+
+    /// A failure of a reading as people may see it: the server's message may quote a masked query.
+    pub(super) fn mask(&self, mut failure: Failure) -> Failure {
+        if self.is_masked && !matches!(failure, Failure::Config(_)) {
+            *failure.message() = format!(
+                "the cause is hidden, as it may quote {MASKED_QUERY}; use {QUERY} to see it"
+            );
+        }
+        failure
     }
 
     /// The topic of a table, or of the query.

@@ -32,6 +32,7 @@ pub(super) struct JdbcSourceTask(Option<Running>);
 struct Running {
     batches: mpsc::Receiver<Vec<SourceRecord>>,
     note: watch::Receiver<Option<String>>,
+    is_at_end: watch::Receiver<bool>,
     reader: AbortOnDropHandle<Result<Infallible, ConnectError>>,
 }
 
@@ -50,15 +51,19 @@ impl SourceTask for JdbcSourceTask {
             for origin in Origin::all(&settings, tables) {
                 feeds.push((
                     Feed::new(&settings, origin, &*context.offsets)?,
-                    Schedule::new(Instant::now()),
+                    Schedule::new(&settings, Instant::now()),
                 ));
             }
             let ((out, batches), (noted, note)) =
                 (mpsc::channel(MAX_BATCHES_AHEAD), watch::channel(None));
-            let reader = Reader { settings, link: Link::new(noted), feeds, out };
+            // Not in the reader: after a retriable error of a poll, the worker polls again and does not start the task anew.
+            let link = Link::open(&settings.database, noted).await?;
+            let (reached, is_at_end) = watch::channel(false);
+            let reader = Reader { settings, link, feeds, is_at_end: reached, out };
             self.0 = Some(Running {
                 batches,
                 note,
+                is_at_end,
                 reader: AbortOnDropHandle::new(tokio::spawn(reader.run())),
             });
             Ok(())
@@ -82,6 +87,13 @@ impl SourceTask for JdbcSourceTask {
                 }
             }
         })
+    }
+
+    fn at_end(&self) -> bool {
+        // In this order: the reader sends its last batch before it reports the end.
+        self.0
+            .as_ref()
+            .is_some_and(|running| *running.is_at_end.borrow() && running.batches.is_empty())
     }
 
     fn note(&self) -> Option<String> {

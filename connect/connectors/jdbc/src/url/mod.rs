@@ -5,6 +5,7 @@ mod parameters;
 mod tests;
 
 use std::fmt;
+use std::time::Duration;
 
 use percent_encoding::percent_decode_str;
 
@@ -34,7 +35,7 @@ pub(crate) enum UrlError {
     #[error("the URL must name one server, as host or host:port")]
     Server,
     #[error(
-        "the URL cannot be read; write /, ?, & and @ within a password as %2F, %3F, %26 and %40"
+        "the URL cannot be read; put & between its parameters, and write /, ?, & and @ within a password as %2F, %3F, %26 and %40"
     )]
     Escapes,
     #[error("the URL's parameter {0} is not supported; remove it")]
@@ -61,6 +62,8 @@ pub(crate) struct Url {
     pub(crate) current_schema: Option<String>,
     /// What PostgreSQL shows as the name of the session.
     pub(crate) application: Option<String>,
+    /// How long a sink waits for the server.
+    pub(crate) socket_timeout: Option<Duration>,
 }
 
 impl Url {
@@ -79,6 +82,7 @@ impl Url {
         }
         let (login, server) = authority.rsplit_once('@').unwrap_or(("", authority));
         let (user, password) = login.split_once(':').unwrap_or((login, ""));
+        refuse_password_in(user)?;
         let (host, port) = host_and_port(server, default_port).ok_or(UrlError::Server)?;
         let mut url = Url {
             product,
@@ -90,10 +94,16 @@ impl Url {
             tls: Tls { mode: TlsMode::Prefer, authority: None },
             current_schema: None,
             application: None,
+            socket_timeout: None,
         };
         parameters::apply(&mut url, query)?;
         Ok(url)
     }
+}
+
+/// After a wrong separator the password is part of another value, which the server may quote in an error.
+fn refuse_password_in(value: &str) -> Result<(), UrlError> {
+    if value.to_ascii_lowercase().contains("password=") { Err(UrlError::Escapes) } else { Ok(()) }
 }
 
 fn host_and_port(server: &str, default_port: u16) -> Option<(&str, u16)> {

@@ -2,17 +2,18 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::time::Duration;
 
-use super::{Product, Secret, Url, UrlError, decode};
+use super::{Product, Secret, Url, UrlError, decode, refuse_password_in};
 
 /// Parameters that tune a Java driver, and have nothing to act on here.
 const OF_JAVA_DRIVERS: &str = "allowPublicKeyRetrieval autoReconnect cachePrepStmts characterEncoding connectTimeout \
     connectionTimeZone defaultFetchSize defaultRowFetchSize loginTimeout nullCatalogMeansCurrent prepStmtCacheSize \
-    prepStmtCacheSqlLimit prepareThreshold reWriteBatchedInserts rewriteBatchedStatements serverTimezone socketTimeout stringtype \
+    prepStmtCacheSqlLimit prepareThreshold reWriteBatchedInserts rewriteBatchedStatements serverTimezone stringtype \
     tcpKeepAlive useCursorFetch useJDBCCompliantTimezoneShift useLegacyDatetimeCode useServerPrepStmts useUnicode zeroDateTimeBehavior";
 
 const KNOWN: &str = "user password currentSchema ApplicationName sslmode ssl useSSL requireSSL verifyServerCertificate \
-    trustServerCertificate sslrootcert serverSslCert";
+    trustServerCertificate sslrootcert serverSslCert socketTimeout";
 
 /// From the weakest to the strongest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,6 +44,8 @@ pub(super) fn apply(url: &mut Url, query: &str) -> Result<(), UrlError> {
     url.password = given.remove("password").map(Secret).or(url.password.take());
     url.current_schema = given.remove("currentSchema");
     url.application = given.remove("ApplicationName");
+    url.socket_timeout =
+        given.get("socketTimeout").map(|text| socket_timeout(url.product, text)).transpose()?;
     let authority = given.remove("sslrootcert").or(given.remove("serverSslCert"));
     let mode = match (tls_mode(url.product, &given)?, &authority) {
         (TlsMode::VerifyAuthority, None) => return Err(UrlError::NoAuthority),
@@ -61,6 +64,9 @@ fn read(query: &str) -> Result<Given, UrlError> {
         let mut known = KNOWN.split_whitespace().chain(OF_JAVA_DRIVERS.split_whitespace());
         match known.find(|known| known.eq_ignore_ascii_case(name.trim())) {
             Some(known) => {
+                if known != "password" {
+                    refuse_password_in(value)?;
+                }
                 given.extend(decode(&value.replace('+', " "))?.map(|value| (known, value)));
             }
             // It may be the rest of a password with a `&` or `?` in it.
@@ -72,6 +78,14 @@ fn read(query: &str) -> Result<Given, UrlError> {
         }
     }
     Ok(given)
+}
+
+fn socket_timeout(product: Product, text: &str) -> Result<Duration, UrlError> {
+    Ok(match (text.trim().parse().map_err(|_| UrlError::Value("socketTimeout"))?, product) {
+        (0, _) => Duration::MAX,
+        (seconds, Product::Postgres) => Duration::from_secs(seconds),
+        (ms, Product::MySql) => Duration::from_millis(ms),
+    })
 }
 
 fn tls_mode(product: Product, given: &Given) -> Result<TlsMode, UrlError> {

@@ -35,6 +35,9 @@ fn tls_is_at_least_what_the_url_asks_for() {
 fn what_is_not_built_is_refused() {
     for (url, error) in [
         ("jdbc:oracle:thin:@h:1521:d", UrlError::Scheme),
+        ("jdbc:postgresql://h/d?user=bob;password=secret", UrlError::Escapes),
+        ("jdbc:postgresql://h/d?user=bob?Password=secret", UrlError::Escapes),
+        ("jdbc:postgresql://h/d?socketTimeout=long", UrlError::Value("socketTimeout")),
         ("jdbc:postgresql://a,b/d", UrlError::Server),
         ("jdbc:postgresql://h/d?sslcert=c", UrlError::Unsupported("sslcert".into())),
         ("jdbc:postgresql://h/d?sslmode=yes", UrlError::Value("sslmode")),

@@ -6,9 +6,13 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
 use crate::database::Database;
-use crate::worker::Source;
+use crate::worker::{Source, context};
 
-on_both!(a_user_needs_only_the_privileges_of_the_docs, certificates_are_checked_as_the_url_asks);
+on_both!(
+    no_error_quotes_a_masked_query,
+    a_user_needs_only_the_privileges_of_the_docs,
+    certificates_are_checked_as_the_url_asks
+);
 
 async fn a_user_needs_only_the_privileges_of_the_docs(db: Database) {
     let user = db.either("reader", "reader@'%'");
@@ -23,8 +27,8 @@ async fn a_user_needs_only_the_privileges_of_the_docs(db: Database) {
         db.config(&format!("mode=incrementing; connection.attempts=1; connection.url={url}"))
     };
     let check = |password| JdbcSourceConnector::default().validate_live(&config(password));
-    let shown =
-        format!("{:?} {}", check("wr0ng"), Source::start(&config("wr0ng")).await.failure().await);
+    let refused = JdbcSourceConnector::default().start(context(), &config("wr0ng")).unwrap_err();
+    let shown = format!("{:?} {refused}", check("wr0ng"));
     assert!(
         shown.contains("failed to connect to 127.0.0.1") && !shown.contains("wr0ng"),
         "{shown}"
@@ -41,6 +45,17 @@ async fn a_user_needs_only_the_privileges_of_the_docs(db: Database) {
     source.notes("waits for the end of").await;
     long.run("COMMIT").await;
     assert_eq!(source.ids(2).await, [1, 2]);
+}
+
+async fn no_error_quotes_a_masked_query(db: Database) {
+    let query = db.either("SELECT 's3cret'::int", "SELECT * FORM t WHERE k = 's3cret'");
+    let config = db.config(&format!(
+        "mode=bulk; topic.prefix=t; query.retry.attempts=0; query.masked={query}"
+    ));
+    let problem = JdbcSourceConnector::default().validate_live(&config).remove(0).1;
+    for shown in [problem, Source::start(&config).await.failure().await] {
+        assert!(shown.contains("query.masked") && !shown.contains("s3cret"), "{shown}");
+    }
 }
 
 async fn certificates_are_checked_as_the_url_asks(db: Database) {

@@ -39,11 +39,11 @@ async fn a_long_transaction_is_waited_for(db: Database) {
 async fn a_timestamp_that_was_taken_before_any_write_is_waited_for(db: Database) {
     db.run(TABLE).await;
     let (mut slow, mut holder) = (db.client().await, db.client().await);
-    let (go_on, told) = tokio::sync::oneshot::channel();
+    let (go_on, may_go_on) = tokio::sync::oneshot::channel();
     let slow = if db.is_postgres {
         slow.run("BEGIN").await;
         tokio::spawn(async move {
-            told.await.unwrap();
+            may_go_on.await.unwrap();
             slow.run(&format!("{INSERT}; COMMIT")).await
         })
     } else {

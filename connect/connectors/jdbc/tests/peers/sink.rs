@@ -13,6 +13,7 @@ on_both!(
     columns_are_added_in_the_middle_of_a_batch,
     bad_rows_are_reported_and_the_rest_is_written,
     another_try_writes_nothing_twice,
+    a_widened_column_takes_wider_values,
     a_missing_table_fails_the_task_and_reports_nothing,
 );
 
@@ -97,6 +98,21 @@ async fn columns_are_added_in_the_middle_of_a_batch(db: Database) {
     assert_eq!(evolving.put([item(2, Some("a")), wider(2), item(2, Some("c"))]).await, []);
     assert_eq!(fixed.put([wider(3)]).await, []);
     assert_eq!(db.run("SELECT * FROM items ORDER BY id").await, ["1|a|NULL", "2|c|7", "3|b|7"]);
+}
+
+async fn a_widened_column_takes_wider_values(db: Database) {
+    db.run("CREATE TABLE items (n int, x float4)").await;
+    let record = |n, x| ConnectRecord {
+        value: structure(&[("n", Value::Int64(n)), ("x", Value::Float64(x))]),
+        ..item(1, None)
+    };
+    let mut sink = Sink::start(&db.config("")).await;
+    assert_eq!(sink.put([record(1, 0.5)]).await, []);
+    let changes =
+        db.either("ALTER n TYPE bigint, ALTER x TYPE float8", "MODIFY n bigint, MODIFY x double");
+    db.run(&format!("ALTER TABLE items {changes}")).await;
+    assert_eq!(sink.put([record(3_000_000_000, 0.123_456_789_012_3)]).await, []);
+    assert_eq!(db.run("SELECT * FROM items WHERE n > 1").await, ["3000000000|0.1234567890123"]);
 }
 
 async fn bad_rows_are_reported_and_the_rest_is_written(db: Database) {

@@ -42,7 +42,12 @@ fn columns(db: &Database) -> Vec<(&'static str, &'static str, Value)> {
                 Value::string("00000000-0000-0000-0000-000000000001"),
             ),
             ("int[]", "'{1,2}'", Value::string("{1,2}")),
-            ("inet", "'10.0.0.0/8'", Value::string("10.0.0.0/8")),
+            ("inet", "'10.0.0.1'", Value::string("10.0.0.1")),
+            ("char(5)", "'ab'", Value::string("ab   ")),
+            ("timestamp", "'infinity'", Value::Int64(i64::MAX / 1000)),
+            ("timestamptz", "'-infinity'", Value::Int64(-9_222_425_352_054_776)),
+            ("date", "'infinity'", Value::Int32(i32::MAX)),
+            ("date", "'-infinity'", Value::Int32(i32::MIN + 10_957)),
         ],
         vec![
             ("boolean", "true", Value::Int8(1)),
@@ -138,6 +143,19 @@ async fn a_value_without_a_form_fails_the_task(db: Database) {
         .await;
     let failure = Source::start(&db.config("mode=bulk")).await.failure().await;
     assert!(failure.contains("items") && failure.contains("column odd"), "{failure}");
+}
+
+#[tokio::test]
+async fn postgres_is_not_given_infinity_for_a_time_in_the_wrong_unit() {
+    let db = Database::postgres().await;
+    let at = SchemaBuilder::new(connect_api::Type::Int64).name(logical::TIMESTAMP).build();
+    let schema = SchemaBuilder::structure().field("at", at).build();
+    let records = [1_700_000_000_000_000, 1_700_000_000_000_000_000, 0].map(|ms| {
+        let value = Value::Struct(Struct::new(schema.clone(), vec![Value::Int64(ms)]).unwrap());
+        ConnectRecord { value: SchemaAndValue::new(schema.clone(), value), ..item(1, None) }
+    });
+    assert_eq!(Sink::start(&db.config("auto.create=true")).await.put(records).await.len(), 2);
+    assert_eq!(db.run("SELECT * FROM items").await, ["1970-01-01 00:00:00"]);
 }
 
 #[tokio::test]

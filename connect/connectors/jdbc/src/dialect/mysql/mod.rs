@@ -43,6 +43,10 @@ impl Dialect for MySql {
         expression
     }
 
+    fn real_timestamp(&self, column: String) -> String {
+        format!("IF(MONTH({column}) > 0 AND DAYOFMONTH({column}) > 0, {column}, NULL)")
+    }
+
     fn column_type(&self, type_: SqlType, is_key: bool, is_array: bool) -> Option<String> {
         let name = match type_ {
             _ if is_array => return None,
@@ -56,8 +60,10 @@ impl Dialect for MySql {
                 let scale = declared.map_or(MAX_SCALE, |(_, scale)| scale.clamp(0, MAX_SCALE));
                 return Some(format!("DECIMAL(65,{scale})"));
             }
-            // The usual collations would make one row of the keys `a` and `A`.
-            SqlType::Text if is_key => "VARCHAR(256) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin",
+            // The usual collations would make one row of the keys `a`, `A` and `a `. Each server reads only the comment that is meant for it.
+            SqlType::Text if is_key => {
+                "VARCHAR(256) CHARACTER SET utf8mb4 COLLATE /*!80017 utf8mb4_0900_bin */ /*M! utf8mb4_nopad_bin */"
+            }
             SqlType::Text => "LONGTEXT CHARACTER SET utf8mb4",
             SqlType::Bytes if is_key => "VARBINARY(1024)",
             SqlType::Bytes => "LONGBLOB",

@@ -17,9 +17,10 @@ const READING: [&str; 2] = [
     "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED",
 ];
 
-/// A value that does not fit is an error, and is not cut off.
-const WRITING: [&str; 1] =
-    ["SET sql_mode = CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'STRICT_ALL_TABLES')"];
+/// A value that does not fit is an error, and is not cut off; and the key 0 is not replaced by the next number.
+const WRITING: [&str; 1] = [
+    "SET sql_mode = CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'STRICT_ALL_TABLES', 'NO_AUTO_VALUE_ON_ZERO')",
+];
 
 /// None only while it is dropped.
 struct Connection(Option<Conn>);
@@ -31,7 +32,7 @@ impl Connection {
 }
 
 impl Drop for Connection {
-    /// Left to itself, the driver reads the rest of a result in the background, which may be a whole table. A farewell that is begun
+    /// Left to itself, the driver reads the rest of a result in the background, which may be a whole table. A disconnect that is begun
     /// and not awaited closes the socket at once.
     fn drop(&mut self) {
         drop(self.0.take().map(|conn| conn.disconnect().now_or_never()));

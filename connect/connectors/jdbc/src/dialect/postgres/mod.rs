@@ -41,7 +41,11 @@ impl Dialect for Postgres {
 
     fn readable(&self, expression: String, type_: SqlType) -> String {
         match type_ {
-            SqlType::Text | SqlType::Decimal(_) => expression + "::text",
+            // The type's own output. A cast would cut the spaces off a `char(n)`, and add a mask to an `inet`.
+            SqlType::Text => {
+                format!("CASE WHEN num_nulls({expression}) = 0 THEN format('%s', {expression}) END")
+            }
+            SqlType::Decimal(_) => expression + "::text",
             _ => expression,
         }
     }

@@ -65,6 +65,8 @@ pub(super) async fn connect(url: &Url, purpose: Purpose) -> Result<Box<dyn Sessi
 
 impl Session for Connection {
     fn run<'a>(&'a mut self, sql: &'a str) -> Answer<'a, ()> {
+        // A prepared statement keeps the types that its columns had, and those can change between two transactions.
+        self.statements.clear();
         Box::pin(async move { self.client.batch_execute(sql).await.map_err(failure) })
     }
 
@@ -94,8 +96,6 @@ impl Session for Connection {
 
     fn columns<'a>(&'a mut self, from: &'a str, is_table: bool) -> Answer<'a, Vec<Column>> {
         Box::pin(async move {
-            // Prepared statements have the types that the columns had before.
-            self.statements.clear();
             let all =
                 self.client.prepare(&format!("SELECT * FROM {from} t")).await.map_err(failure)?;
             let mut columns: Vec<Column> = all.columns().iter().map(wire::column).collect();
@@ -127,14 +127,25 @@ impl Session for Connection {
 /// Leaves out the error's detail, which quotes the whole row.
 fn failure(error: tokio_postgres::Error) -> Failure {
     let Some(server) = error.as_db_error() else {
+        if error.source().is_some_and(|cause| cause.is::<std::fmt::Error>()) {
+            return Failure::Row(
+                "a date or timestamp is beyond the years -9999 to 9999".to_owned(),
+            );
+        }
         let cause = error.source().map(|cause| format!(": {cause}")).unwrap_or_default();
         return Failure::Passing(format!("{error}{cause}"));
     };
     let (code, message) = (server.code().code(), server.message().to_owned());
     match (code, code.get(..2)) {
         ("42P01", _) => Failure::NoTable(message),
-        // A trigger's exception, a value too large for its index, a key twice in a statement; data, constraints, a view's check.
-        ("P0001" | "54000" | "21000", _) | (_, Some("22" | "23" | "44")) => Failure::Row(message),
+        // A sequence is used up.
+        ("2200H", _) => Failure::Passing(message),
+        // A value is too large for its index. The server has the same code for taking no more writes at all.
+        ("54000", _) if server.table().is_some() || message.starts_with("index row") => {
+            Failure::Row(message)
+        }
+        // A trigger's exception, a key twice in a statement; data, constraints, a view's check.
+        ("P0001" | "21000", _) | (_, Some("22" | "23" | "44")) => Failure::Row(message),
         _ => Failure::Passing(message),
     }
 }

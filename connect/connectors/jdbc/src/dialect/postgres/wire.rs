@@ -17,6 +17,11 @@ type WireResult<T> = Result<T, Box<dyn Error + Sync + Send>>;
 /// PostgreSQL counts from 2000-01-01.
 const EPOCH_DAYS: i32 = 10_957;
 
+/// What a source makes of `-infinity` and `infinity`. A record has only the milliseconds.
+const INFINITE_DAYS: (i32, i32) = (i32::MIN + EPOCH_DAYS, i32::MAX);
+const INFINITE_MS: (i64, i64) =
+    ((i64::MIN + EPOCH_DAYS as i64 * DAY_US).div_euclid(1000), i64::MAX / 1000);
+
 pub(super) fn column(column: &tokio_postgres::Column) -> Column {
     let type_ = match *column.type_() {
         Type::BOOL => SqlType::Boolean,
@@ -111,6 +116,14 @@ fn write_text(cell: &Cell, out: &mut BytesMut) -> std::fmt::Result {
             out.extend(bytes.iter().flat_map(|byte| [digit(byte >> 4), digit(byte & 15)]));
             Ok(())
         }
+        Cell::Date(days) if *days == INFINITE_DAYS.0 => out.write_str("-infinity"),
+        Cell::Date(days) if *days == INFINITE_DAYS.1 => out.write_str("infinity"),
+        Cell::WallClock(us) | Cell::Instant(us) if us.div_euclid(1000) == INFINITE_MS.0 => {
+            out.write_str("-infinity")
+        }
+        Cell::WallClock(us) | Cell::Instant(us) if us.div_euclid(1000) == INFINITE_MS.1 => {
+            out.write_str("infinity")
+        }
         Cell::Date(days) => write_moment(i64::from(*days).saturating_mul(DAY_US), None, out),
         Cell::WallClock(us) => write_moment(*us, Some(""), out),
         Cell::Instant(us) => write_moment(*us, Some("+00"), out),
@@ -129,11 +142,9 @@ fn write_text(cell: &Cell, out: &mut BytesMut) -> std::fmt::Result {
     }
 }
 
-/// A date, with its time where `zone` is given.
+/// A date, with its time where `zone` is given. Fails beyond the calendar.
 fn write_moment(us: i64, zone: Option<&str>, out: &mut BytesMut) -> std::fmt::Result {
-    let Some(at) = time::civil(us) else {
-        return out.write_str(if us < 0 { "-infinity" } else { "infinity" });
-    };
+    let at = time::civil(us).ok_or(std::fmt::Error)?;
     let (year, era) = if at.year() > 0 { (at.year(), "") } else { (1 - at.year(), " BC") };
     write!(out, "{year:04}-{:02}-{:02}", at.month(), at.day())?;
     if let Some(zone) = zone {
