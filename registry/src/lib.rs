@@ -17,7 +17,7 @@
 //! * The state changes only by records that are read from the topic, so all instances have the same.
 //! * A change is answered when its records are committed on all in-sync replicas and read back.
 //! * Records are committed only under the producer epoch under which the topic was read to its end before they were decided. So a
-//!   leader that was replaced writes nothing, and a write with an unknown outcome is settled before the next decision.
+//!   leader that was replaced writes nothing, and a write with an unknown outcome is committed or aborted before the next decision.
 //! * An instance says that something does not exist only after it has read the topic to its end.
 //!
 //! ```no_run

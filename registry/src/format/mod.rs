@@ -18,6 +18,9 @@ pub(crate) const AVRO: &str = "AVRO";
 pub(crate) const JSON: &str = "JSON";
 pub(crate) const PROTOBUF: &str = "PROTOBUF";
 
+/// A name, or a path of names. Parsers keep a copy of it for each thing inside.
+const MAX_NAME_BYTES: usize = 1_024;
+
 /// Why a text is not a schema, and where.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]

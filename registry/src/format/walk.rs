@@ -1,4 +1,4 @@
-//! The books of a comparison of two schemas, which may both refer to themselves.
+//! The state of a comparison of two schemas, which may both refer to themselves.
 
 use std::collections::HashSet;
 use std::fmt;
@@ -8,7 +8,7 @@ use std::hash::Hash;
 const MAX_STEPS: usize = 500_000;
 /// Pairs of types inside each other, through names and references too.
 const MAX_DEPTH: usize = 200;
-/// Findings that are told of one comparison.
+/// Findings that are reported for one comparison.
 const MAX_FINDINGS: usize = 50;
 
 /// One reason for which a reader cannot read a writer's data.
@@ -38,7 +38,9 @@ pub(super) fn shown(path: &str) -> &str {
 
 /// What was compared and found so far. `K` names a pair of types.
 #[derive(Debug)]
-pub(super) struct Walk<K> {
+pub(super) struct Walk<K, C = ()> {
+    /// What a format computes once for the whole comparison.
+    pub(super) cache: C,
     seen: HashSet<K>,
     /// The keys of `seen`, oldest first.
     order: Vec<K>,
@@ -47,13 +49,14 @@ pub(super) struct Walk<K> {
     failures: usize,
     steps: usize,
     depth: usize,
-    gave_up: bool,
+    /// The limit that was passed.
+    gave_up: Option<String>,
 }
 
-impl<K: Clone + Eq + Hash> Walk<K> {
+impl<K: Clone + Eq + Hash, C: Default> Walk<K, C> {
     pub(super) fn new() -> Self {
-        let (seen, order, found) = Default::default();
-        Walk { seen, order, found, failures: 0, steps: 0, depth: 0, gave_up: false }
+        let (cache, seen, order, found) = Default::default();
+        Walk { cache, seen, order, found, failures: 0, steps: 0, depth: 0, gave_up: None }
     }
 
     pub(super) fn report(&mut self, kind: &'static str, path: &str, what: impl Into<String>) {
@@ -66,8 +69,14 @@ impl<K: Clone + Eq + Hash> Walk<K> {
     /// Counts work; false when there has been too much.
     pub(super) fn step(&mut self) -> bool {
         self.steps += 1;
-        self.gave_up |= self.steps > MAX_STEPS || self.depth >= MAX_DEPTH;
-        !self.gave_up
+        if self.gave_up.is_none() && (self.steps > MAX_STEPS || self.depth >= MAX_DEPTH) {
+            self.give_up(format!("{MAX_STEPS} steps or {MAX_DEPTH} levels"));
+        }
+        self.gave_up.is_none()
+    }
+
+    pub(super) fn give_up(&mut self, limit: String) {
+        self.gave_up = Some(limit);
     }
 
     /// Compares a pair, unless that was done or is being done: whatever is wrong with it is found there.
@@ -97,9 +106,9 @@ impl<K: Clone + Eq + Hash> Walk<K> {
     }
 
     pub(super) fn finish(mut self) -> Vec<Incompatibility> {
-        if self.gave_up {
+        if let Some(limit) = self.gave_up {
             let what = format!(
-                "the comparison takes more than {MAX_STEPS} steps or {MAX_DEPTH} levels; simplify the schema, or use the level NONE"
+                "the comparison takes more than {limit}; simplify the schema, or use the level NONE"
             );
             self.found.push(Incompatibility::new("TOO_COMPLEX", "", what));
         }

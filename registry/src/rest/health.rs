@@ -1,7 +1,7 @@
 //! `/livez`, `/readyz`, `/metrics` and the version.
 
 use axum::extract;
-use axum::http::{StatusCode, header};
+use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
@@ -12,13 +12,10 @@ use crate::error::Refusal;
 use crate::state::Shown;
 use crate::store::Leader;
 
-/// Fails only when a restart would help. An instance serves when it has read the topic, and it stays ready without brokers or a
-/// leader, since it can still tell the schemas that it knows.
-pub(super) async fn probe(app: extract::State<App>) -> Response {
-    match app.store.log.check() {
-        Ok(()) => "ok\n".into_response(),
-        Err(why) => (StatusCode::SERVICE_UNAVAILABLE, format!("{why}\n")).into_response(),
-    }
+/// An instance serves when it has read the topic, and then returns the schemas that it knows whatever happens to the brokers. After
+/// the topic has lost records, a restart would drop their last copy and give their ids out again, so that is only a metric.
+pub(super) async fn probe() -> &'static str {
+    "ok\n"
 }
 
 pub(super) async fn version() -> Response {
@@ -36,6 +33,7 @@ pub(super) async fn metrics(app: extract::State<App>) -> Answer {
         ("schemas", "Ids that can be read", schemas),
         ("leader", "Whether this instance writes", (leader == Leader::This).into()),
         ("has_leader", "Whether it knows who does", (!matches!(leader, Leader::Unknown(_))).into()),
+        ("topic_lost", "Whether the topic has lost records", log.check().is_err().into()),
     ] {
         registry.register(name, help, ConstGauge::new(value as i64));
     }

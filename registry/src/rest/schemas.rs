@@ -72,7 +72,7 @@ pub(super) async fn list(app: extract::State<App>, input: Input) -> Answer {
     .await
 }
 
-/// An id never changes its meaning, so one that is known is told without asking the brokers.
+/// An id never changes its meaning, so one that is known is returned without asking the brokers.
 async fn find(app: &App, input: Input) -> Result<Value, Refusal> {
     let (id, with_max_id) = (input.id()?, input.flag("fetchMaxId")?);
     let is_known = !with_max_id && app.store.log.peek(|state| state.by_id(id).is_ok()).await;

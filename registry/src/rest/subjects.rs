@@ -89,13 +89,13 @@ pub(super) async fn delete_version(app: extract::State<App>, input: Input) -> An
 pub(super) async fn test(app: extract::State<App>, input: Input) -> Answer {
     let (candidate, against, verbose) =
         (input.candidate()?, input.version()?, input.flag("verbose")?);
-    app.read(move |state| {
+    let question = move |state: &State| {
         let messages = state.test(&candidate, against)?;
         let mut answer = json!({ "is_compatible": messages.is_empty() });
         if verbose {
             answer["messages"] = messages.into();
         }
         Ok(answer)
-    })
-    .await
+    };
+    app.store.log.read_current(question).await.map(ok)
 }

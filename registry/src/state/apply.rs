@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use serde::de::DeserializeOwned;
 
-use super::record::{DeleteSubjectValue, ModeValue, RetiredIdValue, SchemaValue};
+use super::record::{DeleteSubjectValue, IdValue, ModeValue, RetiredIdValue, SchemaValue};
 use super::{CONTEXT_PREFIX, Config, Entry, Key, Record, Retired, State, Version};
 
 /// Why a record changes nothing, though somebody may expect it to.
@@ -30,7 +30,12 @@ impl State {
                 return Err(PassedOver::Context(subject));
             }
             Key::Schema { subject, version } => {
-                let value = value(record)?;
+                self.cleared.remove(&(subject.clone(), version));
+                let value = value(record).inspect_err(|_| {
+                    if let Ok(Some(IdValue { id })) = value(record) {
+                        self.max_id = self.max_id.max(id);
+                    }
+                })?;
                 self.remove(&subject, version);
                 if let Some(value) = value {
                     self.insert(subject, version, value);
@@ -102,7 +107,8 @@ impl State {
         if uses.is_empty() {
             self.uses.remove(&id);
             forget(&mut self.ids, &definition, &id);
-            let retired = Retired { fingerprint: definition.fingerprint(), is_recorded: false };
+            let retired =
+                Retired { fingerprint: self.fingerprint(&definition), is_recorded: false };
             self.retired.entry(id).or_insert(retired);
         }
     }
@@ -113,6 +119,7 @@ impl State {
         let places: Vec<_> = deleted.map(|v| (v.subject.clone(), v.version)).collect();
         for (subject, version) in places {
             self.remove(&subject, version);
+            self.cleared.insert((subject, version));
         }
     }
 }

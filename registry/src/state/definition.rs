@@ -59,11 +59,6 @@ fn list<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Reference>, D::Error> 
 }
 
 impl Definition {
-    /// What is remembered of a schema that is deleted permanently.
-    pub(super) fn fingerprint(&self) -> String {
-        format!("{:032x}", xxh3_128(json!(self).to_string().as_bytes()))
-    }
-
     /// The same in canonical or normalized form; `parsed` is what its text says.
     pub(super) fn in_form(&self, parsed: &Parsed, normalize: bool) -> Definition {
         let mut formed = Definition { schema: parsed.form(normalize).to_owned(), ..self.clone() };
@@ -83,6 +78,13 @@ struct Imports<'a> {
 }
 
 impl State {
+    /// What is remembered of a schema that is deleted permanently. The ids of its references count, since version numbers are used again.
+    pub(super) fn fingerprint(&self, definition: &Definition) -> String {
+        let id = |to: &Reference| self.entry(&to.subject, to.version).map(|target| target.id);
+        let targets: Vec<_> = definition.references.iter().map(id).collect();
+        format!("{:032x}", xxh3_128(json!([definition, targets]).to_string().as_bytes()))
+    }
+
     pub(crate) fn parse(&self, definition: &Definition) -> Result<Parsed, Refusal> {
         let mut imports = Imports::default();
         self.gather(definition, 0, &mut imports).map_err(Refusal::InvalidSchema)?;

@@ -77,7 +77,7 @@ impl State {
         for version in versions {
             self.check_unreferenced(version, stays)?;
             if !self.uses(version.id).any(stays) {
-                retired.insert(version.id, version.definition.fingerprint());
+                retired.insert(version.id, self.fingerprint(&version.definition));
             }
         }
         let retired = retired.iter().map(|(id, fingerprint)| Record::retired_id(*id, fingerprint));

@@ -45,6 +45,8 @@ pub(crate) struct State {
     referrers: HashMap<Place, BTreeSet<Place>>,
     /// Ids whose last version was deleted permanently.
     retired: BTreeMap<i32, Retired>,
+    /// Versions that another registry has cleared, and whose records are still in the topic.
+    cleared: BTreeSet<Place>,
     /// The highest id that any record has had.
     max_id: i32,
     configs: BTreeMap<Option<String>, Config>,
@@ -87,10 +89,13 @@ impl State {
         others.into_iter().chain([key.encode()]).map(|key| Record { key, value: None })
     }
 
-    /// Records for the ids that another registry has deleted permanently, before compaction removes their last trace.
-    pub(crate) fn unrecorded_ids(&self) -> Vec<Record> {
-        let unrecorded = self.retired.iter().filter(|(_, retired)| !retired.is_recorded);
-        unrecorded.map(|(id, retired)| Record::retired_id(*id, &retired.fingerprint)).collect()
+    /// Records for the ids and versions that another registry has removed, before compaction removes the last trace of that.
+    pub(crate) fn unrecorded_removals(&self) -> Vec<Record> {
+        let ids = self.retired.iter().filter(|(_, retired)| !retired.is_recorded);
+        let ids = ids.map(|(id, retired)| Record::retired_id(*id, &retired.fingerprint));
+        let keys =
+            self.cleared.iter().cloned().map(|(subject, version)| Key::Schema { subject, version });
+        ids.chain(keys.flat_map(|key| self.tombstones(&key))).collect()
     }
 }
 

@@ -84,6 +84,12 @@ pub(super) struct SchemaValue {
     pub(super) others: Map<String, Value>,
 }
 
+/// What is still read of a schema's record that cannot be read as a whole.
+#[derive(Deserialize)]
+pub(super) struct IdValue {
+    pub(super) id: i32,
+}
+
 #[derive(Deserialize)]
 pub(super) struct ModeValue {
     pub(super) mode: Mode,

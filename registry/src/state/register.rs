@@ -89,7 +89,7 @@ impl State {
         if !details.is_empty() {
             return Err(Refusal::Incompatible { subject: subject.clone(), details });
         }
-        // In the topic of another registry an id may stand for two schemas, of which only one is told.
+        // In the topic of another registry an id may stand for two schemas, of which only one is returned.
         let mut known = self.ids.get(&prepared.definition).into_iter().flatten().copied();
         let id = known
             .find(|id| self.by_id(*id) == Ok(&prepared.definition))
@@ -110,7 +110,7 @@ impl State {
                 known == definition
                     || self.parse(known).is_ok_and(|own| known.in_form(&own, false) == *definition)
             }
-            (_, Some(retired)) => retired.fingerprint == definition.fingerprint(),
+            (_, Some(retired)) => retired.fingerprint == self.fingerprint(definition),
             _ => true,
         };
         if !is_free {
@@ -133,6 +133,8 @@ impl State {
     fn next_version(&self, subject: &str) -> Result<i32, Refusal> {
         let last = self.versions(subject, Shown::All).next_back().map_or(0, |last| last.version);
         let used_up = || Refusal::NotPermitted(format!("all versions of '{subject}' are used up"));
-        last.checked_add(1).ok_or_else(used_up)
+        // Another registry may have removed a version that a soft deleted one still refers to.
+        let is_free = |next: &i32| !self.referrers.contains_key(&(subject.to_owned(), *next));
+        (last..i32::MAX).map(|before| before + 1).find(is_free).ok_or_else(used_up)
     }
 }

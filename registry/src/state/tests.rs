@@ -204,7 +204,7 @@ fn the_topic_of_another_registry_is_taken_over() {
         Some(r#"{"subject":"gone","version":1,"id":9,"schema":"\"null\"","deleted":true}"#),
     );
     topic.raw(gone, None);
-    topic.append(topic.state.unrecorded_ids());
+    topic.append(topic.state.unrecorded_removals());
 
     assert_eq!(topic.register(avro("old", json!("int"))), Ok((4, 1)));
     topic.delete("old", 1, false).unwrap();
@@ -213,6 +213,54 @@ fn the_topic_of_another_registry_is_taken_over() {
     let mut compacted = topic.compacted();
     assert_eq!(compacted.state.subjects("", Shown::All).count(), 0, "both keys are removed");
     assert_eq!(compacted.register(avro("new", json!("long"))), Ok((10, 1)));
+}
+
+#[test]
+fn a_record_that_is_passed_over_keeps_its_id() {
+    let mut topic = Topic::default();
+    let key = Key::Schema { subject: "a".to_owned(), version: 1 }.encode();
+    let value = Some(r#"{"id":9,"schema":null}"#.into());
+    assert!(topic.state.apply(&Record { key, value }).is_err());
+    assert_eq!(topic.register(avro("b", json!("int"))), Ok((10, 1)));
+}
+
+#[test]
+fn an_id_does_not_change_its_meaning_through_a_reference() {
+    let target = |symbol| avro("e", json!({ "type": "enum", "name": "E", "symbols": [symbol] }));
+    let references = json!([{ "name": "E", "subject": "e", "version": 1 }]);
+    let user = candidate("a", json!({ "schema": r#"["null","E"]"#, "references": references }));
+    for (symbol, imported) in [("A", Ok((2, 1))), ("B", Err(42205))] {
+        let mut topic = Topic::default();
+        topic.register(target("A")).unwrap();
+        topic.register(user.clone()).unwrap();
+        for (subject, permanent) in [("a", false), ("a", true), ("e", false), ("e", true)] {
+            topic.delete(subject, 1, permanent).unwrap();
+        }
+        topic.run(|state| state.set_mode(None, Mode::Import, true)).unwrap();
+        let id = Some(if symbol == "A" { 1 } else { 3 });
+        topic.register(Candidate { id, ..target(symbol) }).unwrap();
+        assert_eq!(topic.register(Candidate { id: Some(2), ..user.clone() }), imported);
+    }
+    let mut topic = Topic::default();
+    topic.register(target("A")).unwrap();
+    topic.register(user).unwrap();
+    topic.raw(r#"{"keytype":"SCHEMA","subject":"e","version":1,"magic":1}"#, None);
+    assert_eq!(topic.register(target("B")), Ok((3, 2)));
+}
+
+#[test]
+fn versions_that_another_registry_has_cleared_do_not_come_back() {
+    let mut topic = Topic::default();
+    topic.register(avro("a", json!("int"))).unwrap();
+    topic.register(avro("a", json!("long"))).unwrap();
+    topic.run(|state| state.delete_subject("a", false)).unwrap();
+    topic.raw(r#"{"keytype":"CLEAR_SUBJECT","subject":"a","magic":0}"#, Some("{}"));
+    assert_eq!(topic.register(avro("a", json!("null"))), Ok((3, 1)));
+    topic.append(topic.state.unrecorded_removals());
+    assert_eq!(topic.state.unrecorded_removals(), []);
+    assert!(topic.state.by_id(3).is_ok());
+    topic.run(|state| state.delete_subject("a", false)).unwrap();
+    assert!(topic.compacted().state.entry("a", 2).is_none());
 }
 
 #[test]

@@ -14,7 +14,7 @@ use protocol::Str;
 use serde_json::json;
 use tokio::sync::watch;
 
-use super::ballot::{Elected, Introduction, elect};
+use super::choice::{Elected, Introduction, elect};
 use crate::RegistryConfig;
 
 /// The shortest session that brokers allow by default: after a leader was killed, changes wait for so long.
@@ -37,11 +37,11 @@ pub(crate) enum Leader {
 #[derive(Debug)]
 pub(crate) struct Election {
     member: GroupMember,
-    voter: Arc<Voter>,
+    participant: Arc<Participant>,
 }
 
 #[derive(Debug)]
-struct Voter {
+struct Participant {
     url: Option<String>,
     topic: String,
     leader: watch::Sender<Leader>,
@@ -67,37 +67,44 @@ impl Election {
             ..GroupConfig::new(&config.group_id)
         };
         let leader = watch::Sender::new(Leader::Unknown("the group has not answered".to_owned()));
-        let voter =
-            Arc::new(Voter { url, topic: config.topic.clone(), leader, record: Mutex::default() });
-        Election { member: GroupMember::start(client, group, Arc::clone(&voter) as _), voter }
+        let participant = Arc::new(Participant {
+            url,
+            topic: config.topic.clone(),
+            leader,
+            record: Mutex::default(),
+        });
+        Election {
+            member: GroupMember::start(client, group, Arc::clone(&participant) as _),
+            participant,
+        }
     }
 
     pub(crate) fn leader(&self) -> Leader {
-        self.voter.leader.borrow().clone()
+        self.participant.leader.borrow().clone()
     }
 
     /// Returns when the group has named somebody else than `old`.
     pub(crate) async fn replaced(&self, old: &Leader) {
         let is_new = |now: &Leader| now != old && !matches!(now, Leader::Unknown(_));
         // The sender lives as long as `self`.
-        let _ = self.voter.leader.subscribe().wait_for(is_new).await;
+        let _ = self.participant.leader.subscribe().wait_for(is_new).await;
     }
 
     /// Names an unbroken time as the leader; `None` when this instance does not lead, or has been paused for too long to know.
     pub(super) fn term(&self) -> Option<u64> {
         let leads = self.leader() == Leader::This && self.member.is_current();
-        leads.then(|| self.voter.record.lock().term)
+        leads.then(|| self.participant.record.lock().term)
     }
 
     /// Somebody else has written: this instance does not lead until the group says so again.
     pub(super) fn doubt(&self) {
-        self.voter.tell(Leader::Unknown("another instance has written".to_owned()));
+        self.participant.set_leader(Leader::Unknown("another instance has written".to_owned()));
         self.member.rejoin();
     }
 
     /// Asks the group again if it has refused this instance.
     pub(super) fn try_again(&self) {
-        if std::mem::take(&mut self.voter.record.lock().is_refused) {
+        if std::mem::take(&mut self.participant.record.lock().is_refused) {
             self.member.rejoin();
         }
     }
@@ -107,8 +114,8 @@ impl Election {
     }
 }
 
-impl Voter {
-    fn tell(&self, leader: Leader) {
+impl Participant {
+    fn set_leader(&self, leader: Leader) {
         if *self.leader.borrow() == leader {
             return;
         }
@@ -124,7 +131,7 @@ impl Voter {
     }
 }
 
-impl GroupProtocol for Voter {
+impl GroupProtocol for Participant {
     fn protocol_type(&self) -> Str {
         Str::from_static(PROTOCOL_TYPE)
     }
@@ -144,10 +151,10 @@ impl GroupProtocol for Voter {
             Some((&*member.member_id, serde_json::from_slice(&member.metadata).ok()?))
         };
         let members: Vec<(&str, Introduction)> = members.iter().filter_map(read).collect();
-        let told = members.iter().map(|(id, said)| {
+        let assignments = members.iter().map(|(id, said)| {
             (Str::copy(id), json!(elect(&members, &said.topic)).to_string().into())
         });
-        Box::pin(std::future::ready(Ok(told.collect())))
+        Box::pin(std::future::ready(Ok(assignments.collect())))
     }
 
     /// The leader goes on while the group decides, which mostly confirms it.
@@ -156,11 +163,13 @@ impl GroupProtocol for Voter {
     }
 
     fn lost(&self, _reason: LostReason) {
-        self.tell(Leader::Unknown("this instance has lost its place in the group".to_owned()));
+        self.set_leader(Leader::Unknown(
+            "this instance has lost its place in the group".to_owned(),
+        ));
     }
 
     fn assigned(&self, assigned: Assigned) {
-        self.tell(match serde_json::from_slice::<Elected>(&assigned.data) {
+        self.set_leader(match serde_json::from_slice::<Elected>(&assigned.data) {
             Ok(elected) if elected.member_id == *assigned.member_id => {
                 self.record.lock().led_in = Some(assigned.generation);
                 Leader::This
@@ -172,7 +181,7 @@ impl GroupProtocol for Voter {
 
     fn failed(&self, error: GroupError) {
         self.record.lock().is_refused = true;
-        self.tell(Leader::Unknown(format!(
+        self.set_leader(Leader::Unknown(format!(
             "{error}; stop other kinds of registries in this group"
         )));
     }

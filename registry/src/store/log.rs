@@ -16,7 +16,7 @@ use crate::error::Refusal;
 use crate::state::State;
 
 /// How often somebody who waits has the position looked at. A poll does not return for a transaction's marker alone.
-const NUDGE: Duration = Duration::from_millis(2);
+const WAKE_INTERVAL: Duration = Duration::from_millis(2);
 /// Longest wait for the end of the topic at the start without any progress. A transaction that was left open ends sooner.
 const STALL: Duration = Duration::from_secs(60);
 /// Longest wait for the end of the topic before a question is answered.
@@ -30,7 +30,7 @@ pub(crate) struct Log {
     topic_id: Uuid,
     /// The offset of the next record.
     progress: watch::Receiver<i64>,
-    nudge: Arc<Notify>,
+    wake: Arc<Notify>,
     /// The topic is not read any more.
     ended: CancellationToken,
 }
@@ -58,13 +58,13 @@ impl Log {
         let consumer = Consumer::new(client, config);
         consumer.assign(vec![partition.clone()]);
         let (sender, progress) = watch::channel(0);
-        let (state, nudge) = (Arc::new(RwLock::new(state)), Arc::new(Notify::new()));
+        let (state, wake) = (Arc::new(RwLock::new(state)), Arc::new(Notify::new()));
         let tail = Tail {
             consumer,
             partition: partition.clone(),
             state: Arc::clone(&state),
             progress: sender,
-            nudge: Arc::clone(&nudge),
+            wake: Arc::clone(&wake),
         };
         let ended = CancellationToken::new();
         let (run, ends) = (ended.clone().run_until_cancelled_owned(tail.run()), ended.clone());
@@ -72,8 +72,7 @@ impl Log {
             let _also_after_a_panic = ends.drop_guard();
             run.await
         });
-        let log =
-            Log { client: client.clone(), partition, topic_id, state, progress, nudge, ended };
+        let log = Log { client: client.clone(), partition, topic_id, state, progress, wake, ended };
         loop {
             let before = *log.progress.borrow();
             match log.catch_up(STALL).await {
@@ -83,7 +82,7 @@ impl Log {
         }
     }
 
-    /// Fails when only a restart helps.
+    /// Fails when the topic has lost records.
     pub(crate) fn check(&self) -> Result<(), Refusal> {
         if !self.ended.is_cancelled() {
             return Ok(());
@@ -124,8 +123,8 @@ impl Log {
                 let mut progress = self.progress.clone();
                 while *progress.borrow_and_update() < end {
                     self.check()?;
-                    self.nudge.notify_one();
-                    let _ = timeout(NUDGE, progress.changed()).await;
+                    self.wake.notify_one();
+                    let _ = timeout(WAKE_INTERVAL, progress.changed()).await;
                 }
             }
             self.check()
@@ -151,12 +150,21 @@ impl Log {
     }
 
     /// Asks the state when it has every change that any instance has answered. While the brokers are away, what is known is still
-    /// told, but nothing is said to be missing.
+    /// returned, but nothing is said to be missing.
     pub(crate) async fn read<T: Send + 'static>(
         &self,
         question: impl FnOnce(&State) -> Result<T, Refusal> + Send + 'static,
     ) -> Result<T, Refusal> {
         let current = self.catch_up(READ_TIMEOUT).await;
         self.ask(question).await.map_err(|refusal| current.err().unwrap_or(refusal))
+    }
+
+    /// As [`Log::read`], for an answer that old knowledge would make wrong: it fails while the brokers are away.
+    pub(crate) async fn read_current<T: Send + 'static>(
+        &self,
+        question: impl FnOnce(&State) -> Result<T, Refusal> + Send + 'static,
+    ) -> Result<T, Refusal> {
+        self.catch_up(READ_TIMEOUT).await?;
+        self.ask(question).await
     }
 }

@@ -1,6 +1,6 @@
 //! The state in a topic: every instance reads it (`log`), and the one that the group names (`election`) writes it (`writer`).
 
-mod ballot;
+mod choice;
 mod election;
 mod log;
 mod tail;
@@ -25,7 +25,7 @@ use writer::Writer;
 const BACK_OFF: Duration = Duration::from_millis(500);
 /// How long a change may wait for those before it.
 const TURN_TIMEOUT: Duration = Duration::from_secs(30);
-/// How long an instance that stops tries to tell the group.
+/// How long an instance that stops tries to leave the group.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
@@ -77,10 +77,10 @@ impl Store {
                 let mut writer = self.writer.lock().await;
                 let mut result = Ok(());
                 if !writer.is_ready(&self.election) {
-                    let keep_ids = |state: &State| {
-                        Ok(Decision { records: state.unrecorded_ids(), answer: () })
+                    let record_removals = |state: &State| {
+                        Ok(Decision { records: state.unrecorded_removals(), answer: () })
                     };
-                    result = writer.change(&self.log, &self.election, keep_ids).await;
+                    result = writer.change(&self.log, &self.election, record_removals).await;
                 }
                 if let (Err(error), false) = (&result, failing) {
                     tracing::warn!(%error, "failed to begin as the leader; trying again");

@@ -17,8 +17,8 @@ pub(super) struct Tail {
     pub(super) state: Arc<RwLock<State>>,
     /// The offset of the next record.
     pub(super) progress: watch::Sender<i64>,
-    /// Ends a poll, so that the position is told.
-    pub(super) nudge: Arc<Notify>,
+    /// Ends a poll, so that the position is reported.
+    pub(super) wake: Arc<Notify>,
 }
 
 impl Tail {
@@ -30,7 +30,7 @@ impl Tail {
             let polled = tokio::select! {
                 biased;
                 polled = self.consumer.poll(POLL) => polled,
-                () = self.nudge.notified() => Ok(Vec::new()),
+                () = self.wake.notified() => Ok(Vec::new()),
             };
             let records = match polled {
                 Ok(records) => records,

@@ -94,15 +94,17 @@ async fn a_leader_that_was_fenced_in_the_middle_of_a_write_has_written_nothing()
 }
 
 #[tokio::test]
-async fn without_brokers_known_schemas_are_told_none_is_denied_and_changes_go_on_afterwards() {
+async fn without_brokers_known_schemas_are_returned_none_is_denied_and_changes_go_on_afterwards() {
     let cluster = Cluster::start().await;
     let (_registry, api) = cluster.registry().await;
     api.register(7).await;
     let listen = cluster.broker.addr();
     cluster.broker.shutdown().await.unwrap();
     let unknown = api.send("GET /schemas/ids/2", String::new());
-    let (_, id, (status, _)) = tokio::join!(api.assert_has(1, 7), api.register(7), unknown);
-    assert_eq!((id, status), (1, 500));
+    let body = json!({ "schema": numbered(8) }).to_string();
+    let test = api.send("POST /compatibility/subjects/s8/versions", body);
+    let (_, id, unknown, test) = tokio::join!(api.assert_has(1, 7), api.register(7), unknown, test);
+    assert_eq!((id, unknown.0, test.0), (1, 500, 500));
 
     let _cluster = Cluster::start_at(cluster.dir, listen).await;
     assert_eq!(api.register_until_answered(8).await, 2);
@@ -117,6 +119,9 @@ async fn a_topic_that_is_made_anew_ends_all_changes() {
     create(&cluster, "_schemas", 1, "compact").await;
     let body = json!({ "schema": numbered(8) }).to_string();
     assert_eq!(api.send("POST /subjects/s8/versions", body).await.0, 500);
-    assert_eq!(api.send("GET /livez", String::new()).await.0, 503);
+    api.until_metric("topic_lost 1").await;
+    for probe in ["GET /livez", "GET /readyz"] {
+        assert_eq!(api.send(probe, String::new()).await.0, 200);
+    }
     api.assert_has(1, 7).await;
 }

@@ -61,18 +61,21 @@ impl Pair<'_> {
         });
     }
 
-    /// Looks for a branch of the reader's union. If one is meant and does not fit, what is wrong inside it is told.
+    /// Compares the one branch that a reader takes: that with the same full name, or else the first that matches.
     fn choose(&self, walk: &mut Walk, branches: &[Type], writer: &Type, path: &str) {
+        let has_other_name = |branch: &Type| match (branch, writer) {
+            (Type::Named(reader), Type::Named(writer)) => {
+                self.reader.named[*reader].name != self.writer.named[*writer].name
+            }
+            _ => true,
+        };
         let meant = branches.iter().enumerate().filter(|(_, branch)| self.is_meant(branch, writer));
-        let meant: Vec<_> = meant.map(|(i, branch)| (branch, format!("{path}/{i}"))).collect();
-        let Some(((last, last_path), others)) = meant.split_last() else {
+        let Some((index, branch)) = meant.min_by_key(|(_, branch)| has_other_name(branch)) else {
             let writer = Schema::describe(&self.writer.named, writer);
             let what = format!("the reader's union has no branch for {writer}");
             return walk.report("MISSING_UNION_BRANCH", path, what);
         };
-        if !others.iter().any(|(other, path)| walk.fits(|w| self.types(w, other, writer, path))) {
-            self.types(walk, last, writer, last_path);
-        }
+        self.types(walk, branch, writer, &format!("{path}/{index}"));
     }
 
     fn is_meant(&self, reader: &Type, writer: &Type) -> bool {

@@ -6,7 +6,10 @@ use serde_json::Value;
 
 use super::object::Object;
 use super::{Body, Field, Name, Named, PRIMITIVES, Properties, Schema, Type};
-use crate::format::InvalidSchema;
+use crate::format::{InvalidSchema, MAX_NAME_BYTES};
+
+/// Aliases of all named types together. Each has a copy of its namespace.
+const MAX_ALIASES: usize = 10_000;
 
 type Result<T> = std::result::Result<T, InvalidSchema>;
 
@@ -15,6 +18,7 @@ type Result<T> = std::result::Result<T, InvalidSchema>;
 pub(super) struct Parser {
     pub(super) named: Vec<Named>,
     by_name: HashMap<Name, usize>,
+    aliases: usize,
 }
 
 impl Parser {
@@ -66,6 +70,15 @@ impl Parser {
 
     fn define(&mut self, kind: &str, object: &Object<'_>, space: &str) -> Result<Type> {
         let name = Name::new(object.text("name")?, object.optional("namespace").unwrap_or(space));
+        let aliases = object.texts("aliases")?;
+        self.aliases += aliases.len();
+        if name.to_string().len() > MAX_NAME_BYTES {
+            return Err(
+                object.invalid(format!("the full name has more than {MAX_NAME_BYTES} bytes"))
+            );
+        } else if self.aliases > MAX_ALIASES {
+            return Err(object.invalid(format!("the types have more than {MAX_ALIASES} aliases")));
+        }
         object.check_name(&name.simple)?;
         let index = self.named.len();
         if PRIMITIVES.contains(&name.to_string().as_str())
@@ -81,11 +94,7 @@ impl Parser {
         let space = name.space.clone();
         // Known before its fields are read, which may refer to it.
         self.named.push(Named {
-            aliases: object
-                .texts("aliases")?
-                .iter()
-                .map(|alias| Name::new(alias, &space))
-                .collect(),
+            aliases: aliases.iter().map(|alias| Name::new(alias, &space)).collect(),
             doc: object.optional("doc").map(str::to_owned),
             properties: object
                 .others(&[&["type", "name", "namespace", "doc", "aliases"], own].concat()),

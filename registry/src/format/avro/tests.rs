@@ -137,6 +137,30 @@ fn a_long_chain_of_names_is_refused() {
     assert_eq!(reads(&from_the_end("a"), &from_the_end("b")), ["TOO_COMPLEX /"]);
 }
 
+#[test]
+fn only_the_branch_that_a_reader_takes_counts() {
+    let (x, y) = (json!({ "name": "x", "type": "int" }), json!({ "name": "y", "type": "int" }));
+    let (old, other) = (record("a.Event", json!([x])), record("b.Event", json!([x])));
+    let new = record("a.Event", json!([x, y]));
+    assert_eq!(
+        reads(&json!([other, new]), &json!([old, other])),
+        ["READER_FIELD_MISSING_DEFAULT_VALUE /1/fields/1"]
+    );
+    assert!(reads(&json!([new, other]), &other).is_empty());
+}
+
+#[test]
+fn names_and_aliases_have_limits() {
+    let fixed = |space: usize, aliases: usize| {
+        let (space, aliases) = ("n".repeat(space), vec!["a"; aliases]);
+        let schema = json!({ "type": "fixed", "size": 1, "name": "F", "namespace": space, "aliases": aliases });
+        parse(&schema.to_string())
+    };
+    assert!(fixed(1_022, 10_000).is_ok());
+    assert!(fixed(1_023, 1).unwrap_err().contains("1024 bytes"));
+    assert!(fixed(1, 10_001).unwrap_err().contains("10000 aliases"));
+}
+
 const WORDS: &[&str] =
     &["type", "name", "int", "null", "array", "items", "enum", "symbols", "x.A", "A"];
 

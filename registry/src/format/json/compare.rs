@@ -2,31 +2,13 @@
 //!
 //! Paths are JSON pointers into the reader's schema, with references replaced by what they stand for.
 
-use serde_json::Value;
-
 use super::node::{Identity, Node};
-use super::{Schema, arrays, objects, scalars};
+use super::properties::Patterns;
+use super::{Schema, arrays, conditions, objects, scalars};
 use crate::format::Incompatibility;
 
 /// A pair is a condition of the reader (its node and keyword), and a node of the writer.
-pub(super) type Walk = crate::format::walk::Walk<(Identity, &'static str, Identity)>;
-
-/// Keywords that have no rule of their own: the reader may have one only if the writer has it with the same value.
-const UNCHANGED: [&str; 13] = [
-    "not",
-    "if",
-    "then",
-    "else",
-    "contains",
-    "minContains",
-    "maxContains",
-    "propertyNames",
-    "dependentSchemas",
-    "unevaluatedItems",
-    "unevaluatedProperties",
-    "$dynamicRef",
-    "$recursiveRef",
-];
+pub(super) type Walk = crate::format::walk::Walk<(Identity, &'static str, Identity), Patterns>;
 
 pub(in crate::format) fn compare(reader: &Schema, writer: &Schema) -> Vec<Incompatibility> {
     let mut walk = Walk::new();
@@ -55,7 +37,7 @@ struct Condition<'a> {
     path: &'a str,
 }
 
-/// A condition holds if it follows from any one part of the writer's schema. What is told is why it does not from the last.
+/// A condition holds if it follows from any one part of the writer's schema. If not, the findings of the last part are reported.
 fn follows(walk: &mut Walk, condition: Condition<'_>, writer: Node<'_>) {
     walk.once((condition.reader.identity(), condition.keyword, writer.identity()), |walk| {
         let conjuncts = writer.conjuncts("").into_iter().map(|(conjunct, _)| vec![conjunct]);
@@ -132,21 +114,5 @@ fn keywords(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
     if writer.allows("object") {
         objects::compare(walk, reader, writer, path);
     }
-    for keyword in UNCHANGED {
-        unchanged(walk, keyword, reader.get(keyword), writer.get(keyword), path);
-    }
-}
-
-/// Reports a condition that only the reader has, or has in another form.
-pub(super) fn unchanged(
-    walk: &mut Walk,
-    keyword: &str,
-    reader: Option<&Value>,
-    writer: Option<&Value>,
-    path: &str,
-) {
-    if reader.is_some() && reader != writer {
-        let what = format!("the writer does not have the same \"{keyword}\"");
-        walk.report("CONDITION_CHANGED", &format!("{path}/{keyword}"), what);
-    }
+    conditions::compare(walk, reader, writer, path);
 }

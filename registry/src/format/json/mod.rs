@@ -4,8 +4,10 @@
 
 mod arrays;
 mod compare;
+mod conditions;
 mod node;
 mod objects;
+mod properties;
 mod scalars;
 #[cfg(test)]
 mod tests;

@@ -15,7 +15,7 @@ pub(super) struct Node<'a> {
     pub(super) only: Option<&'static str>,
 }
 
-/// Tells nodes of one schema apart.
+/// Differs between the nodes of one schema.
 pub(super) type Identity = (*const Value, Option<&'static str>);
 
 impl<'a> Node<'a> {
@@ -30,6 +30,17 @@ impl<'a> Node<'a> {
 
     pub(super) fn get(self, keyword: &str) -> Option<&'a Value> {
         self.value.get(keyword)
+    }
+
+    /// The value of a keyword, in the node's document.
+    pub(super) fn keyword(self, keyword: &str) -> Option<Node<'a>> {
+        self.get(keyword).map(|value| self.child(Some(value)))
+    }
+
+    /// What the node's `$ref` stands for.
+    pub(super) fn target(self) -> Option<Node<'a>> {
+        let (document, value) = self.schema.resolve(self.document, self.get("$ref")?.as_str()?)?;
+        Some(Node { document, value, ..self })
     }
 
     pub(super) fn number(self, keyword: &str) -> Option<f64> {
@@ -59,10 +70,7 @@ impl<'a> Node<'a> {
 
     /// The schemas that hold beside the node's own keywords, with their places.
     pub(super) fn conjuncts(self, path: &str) -> Vec<(Node<'a>, String)> {
-        let target = self.get("$ref").and_then(Value::as_str);
-        let target = target.and_then(|target| self.schema.resolve(self.document, target));
-        let target =
-            target.map(|(document, value)| (Node { document, value, ..self }, path.to_owned()));
+        let target = self.target().map(|target| (target, path.to_owned()));
         let all = self.list("allOf").iter().enumerate();
         target
             .into_iter()

@@ -2,16 +2,14 @@
 
 use std::collections::HashSet;
 
-use regex::{Regex, RegexBuilder};
 use serde_json::Value;
 
-use super::compare::{Walk, accepts, unchanged};
+use super::compare::{Walk, accepts};
+use super::conditions::unchanged;
 use super::node::Node;
+use super::properties::Properties;
 use super::scalars::sizes;
 use super::validate::below;
-
-/// Memory of one compiled pattern.
-const MAX_PATTERN_BYTES: usize = 1 << 20;
 
 pub(super) fn compare(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
     sizes(walk, "Properties", reader, writer, path);
@@ -20,11 +18,17 @@ pub(super) fn compare(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path:
     unnamed(walk, reader, writer, path);
     for keyword in ["dependencies", "dependentRequired"] {
         for (name, needs) in reader.members(keyword) {
-            let written = writer.get(keyword).and_then(|all| all.get(name));
-            match (needs, written) {
+            let written = writer.keyword(keyword).and_then(|all| all.keyword(name));
+            match (needs, written.map(|written| written.value)) {
                 (Value::Array(needs), Some(Value::Array(has)))
                     if needs.iter().all(|n| has.contains(n)) => {}
-                _ => unchanged(walk, name, Some(needs), written, &format!("{path}/{keyword}")),
+                _ => unchanged(
+                    walk,
+                    name,
+                    Some(reader.beside(needs)),
+                    written,
+                    &format!("{path}/{keyword}"),
+                ),
             }
         }
     }
@@ -46,6 +50,10 @@ fn property<'a>(node: Node<'a>, name: &str) -> Option<&'a Value> {
     node.get("properties")?.get(name)
 }
 
+fn has_pattern(node: Node<'_>, pattern: &str) -> bool {
+    node.get("patternProperties").and_then(|all| all.get(pattern)).is_some()
+}
+
 fn additional(node: Node<'_>) -> Node<'_> {
     node.child(node.get("additionalProperties"))
 }
@@ -53,11 +61,25 @@ fn additional(node: Node<'_>) -> Node<'_> {
 /// The properties that either schema names.
 fn named(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
     let only_written = writer.members("properties").filter(|(n, _)| property(reader, n).is_none());
-    let (of_reader, of_writer) = (Properties::new(reader), Properties::new(writer));
+    let Some(of_reader) = Properties::new(walk, reader) else { return };
+    let Some(of_writer) = Properties::new(walk, writer) else { return };
+    // A pattern that both have is compared with itself, in `unnamed`.
+    let may_hold = of_reader.unknown.iter().filter(|(pattern, _)| !has_pattern(writer, pattern));
     for (name, _) in reader.members("properties").chain(only_written) {
         let path = below(&format!("{path}/properties"), name);
-        let written = of_writer.schemas(name);
-        for read in of_reader.schemas(name) {
+        let (mut all_read, mut written) = (of_reader.schemas(name), of_writer.schemas(name));
+        if all_read.is_empty() {
+            all_read.push(additional(reader));
+        }
+        all_read.extend(may_hold.clone().map(|(_, schema)| *schema));
+        let is_additional = written.is_empty();
+        if is_additional {
+            written.push(additional(writer));
+        }
+        for read in all_read {
+            if is_additional {
+                of_writer.unknown.iter().for_each(|(_, any)| accepts(walk, read, *any, &path));
+            }
             let Some((first, others)) = written.split_first() else { continue };
             if others.iter().any(|other| walk.fits(|walk| accepts(walk, read, *other, &path))) {
                 continue;
@@ -86,10 +108,8 @@ fn named(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
 
 /// All other properties. Two patterns that differ may match the same name.
 fn unnamed(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
-    let has = |node: Node<'_>, pattern| {
-        node.get("patternProperties").and_then(|all| all.get(pattern)).is_some()
-    };
-    let only_written = || writer.members("patternProperties").filter(|(p, _)| !has(reader, *p));
+    let only_written =
+        || writer.members("patternProperties").filter(|(p, _)| !has_pattern(reader, p));
     for (pattern, schema) in reader.members("patternProperties") {
         let (read, path) =
             (reader.child(Some(schema)), below(&format!("{path}/patternProperties"), pattern));
@@ -104,31 +124,5 @@ fn unnamed(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
     let path = format!("{path}/additionalProperties");
     for written in only_written().map(|(_, v)| writer.child(Some(v))).chain([additional(writer)]) {
         accepts(walk, additional(reader), written, &path);
-    }
-}
-
-/// Finds the schemas that hold for a property.
-struct Properties<'a> {
-    node: Node<'a>,
-    patterns: Vec<(Regex, &'a Value)>,
-}
-
-impl<'a> Properties<'a> {
-    /// A pattern that cannot be compiled, for example one that looks ahead, matches no name.
-    fn new(node: Node<'a>) -> Self {
-        let compile = |(pattern, schema): (&String, _)| {
-            Some((RegexBuilder::new(pattern).size_limit(MAX_PATTERN_BYTES).build().ok()?, schema))
-        };
-        Properties {
-            node,
-            patterns: node.members("patternProperties").filter_map(compile).collect(),
-        }
-    }
-
-    fn schemas(&self, name: &str) -> Vec<Node<'a>> {
-        let matching = self.patterns.iter().filter(|(pattern, _)| pattern.is_match(name));
-        let all = property(self.node, name).into_iter().chain(matching.map(|(_, schema)| *schema));
-        let all: Vec<_> = all.map(|schema| self.node.child(Some(schema))).collect();
-        if all.is_empty() { vec![additional(self.node)] } else { all }
     }
 }

@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-use super::compare::{Walk, unchanged};
+use super::compare::Walk;
+use super::conditions::unchanged;
 use super::node::{Node, type_of};
 
 /// Whether the reader's `enum` or `const`, if it has one, has every value that is written.
@@ -53,7 +54,7 @@ pub(super) fn numbers(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path:
 
 pub(super) fn strings(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
     sizes(walk, "Length", reader, writer, path);
-    unchanged(walk, "pattern", reader.get("pattern"), writer.get("pattern"), path);
+    unchanged(walk, "pattern", reader.keyword("pattern"), writer.keyword("pattern"), path);
 }
 
 /// Compares `min…` and `max…` of `Length`, `Items` or `Properties`.

@@ -109,6 +109,65 @@ fn errors_name_their_place_and_normalizing_sorts_keys() {
     assert_eq!(parsed.normalized, r#"{"title":"t","type":"string"}"#);
 }
 
+#[test]
+fn a_condition_changes_with_what_it_refers_to() {
+    let condition = json!({ "items": { "$ref": "#/$defs/x" } });
+    for (keyword, value) in
+        [("then", condition.clone()), ("dependencies", json!({ "a": condition }))]
+    {
+        let with = |type_| {
+            let x = json!({ "anyOf": [{ "$ref": "#/$defs/y" }], "items": { "$ref": "#/$defs/x" } });
+            json!({ "if": true, keyword: value, "$defs": { "x": x, "y": { "type": type_ } } })
+        };
+        assert_eq!(reads(&with("number"), &with("number")), [""; 0]);
+        let found = reads(&with("integer"), &with("number"));
+        assert!(found[0].starts_with(&format!("CONDITION_CHANGED /{keyword}")), "{found:?}");
+    }
+}
+
+#[test]
+fn what_was_evaluated_must_stay_so() {
+    let with_a = json!({ "properties": { "a": true } });
+    for (keyword, other, more, less) in [
+        ("unevaluatedProperties", "properties", json!({ "a": true }), json!({})),
+        ("unevaluatedProperties", "allOf", json!([with_a]), json!([{}])),
+        ("unevaluatedItems", "prefixItems", json!([true, true]), json!([true])),
+    ] {
+        let with = |value: &Value| json!({ keyword: false, other: value });
+        assert_eq!(reads(&with(&more), &with(&more)), [""; 0]);
+        assert_eq!(reads(&with(&less), &with(&more)), [format!("CONDITION_CHANGED /{keyword}")]);
+    }
+}
+
+#[test]
+fn a_pattern_that_cannot_be_compiled_may_match_any_name() {
+    let (named, pattern) =
+        (json!({ "a": { "type": "integer" } }), json!({ "^(?!_)": { "type": "string" } }));
+    let closed =
+        |keyword: &str, value: &Value| json!({ keyword: value, "additionalProperties": false });
+    for (reader, writer) in [
+        (json!({ "patternProperties": pattern }), closed("properties", &named)),
+        (json!({ "properties": named }), closed("patternProperties", &pattern)),
+    ] {
+        assert_eq!(reads(&reader, &writer), ["TYPE_NARROWED /properties/a"]);
+    }
+    let both = json!({ "properties": named, "patternProperties": pattern });
+    assert_eq!(reads(&both, &both), [""; 0]);
+}
+
+#[test]
+fn paths_and_patterns_have_limits() {
+    let long = json!({ "properties": { "n".repeat(10_000): { "$ref": "#" } } });
+    let error = Parsed::new(JSON, &long.to_string(), &[]).unwrap_err().to_string();
+    assert!(error.ends_with("more than 1024 bytes"), "{error}");
+    let with = |count: u32| {
+        let patterns = Value::from_iter((0..count).map(|n| (format!("^a{n}"), true)));
+        json!({ "patternProperties": patterns })
+    };
+    assert_eq!(reads(&with(100), &with(100)), [""; 0]);
+    assert_eq!(reads(&with(101), &json!({})), ["TOO_COMPLEX /"]);
+}
+
 const WORDS: &[&str] =
     &["type", "string", "enum", "const", "maximum", "required", "$ref", "#", "not", "a"];
 

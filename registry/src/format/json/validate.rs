@@ -3,11 +3,16 @@
 use serde_json::Value;
 
 use super::{Document, TYPES};
-use crate::format::InvalidSchema;
+use crate::format::{InvalidSchema, MAX_NAME_BYTES};
 
 impl Document {
     /// Also notes the anchors and references on its way.
     pub(super) fn validate(&mut self, schema: &Value, path: &str) -> Result<(), InvalidSchema> {
+        if path.len() > MAX_NAME_BYTES {
+            let start: String = path.chars().take(80).collect();
+            let what = format!("the path has more than {MAX_NAME_BYTES} bytes");
+            return Err(InvalidSchema::at(&format!("{start}…"), what));
+        }
         let keywords = match schema {
             Value::Bool(_) => return Ok(()),
             Value::Object(keywords) => keywords,

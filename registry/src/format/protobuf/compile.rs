@@ -9,13 +9,11 @@ use protox::file::{File, FileResolver, GoogleFileResolver};
 use protox::prost::Message;
 use protox::prost::encoding::string;
 
-use super::Schema;
+use super::{Schema, limits};
 use crate::format::{Import, InvalidSchema};
 
 /// What the schema's own file is called.
 const NAME: &str = "default";
-/// Brackets inside each other. The parser descends once for each.
-const MAX_NESTING: usize = 32;
 
 /// Imports that serializers use without registering them, beside `google/protobuf/`.
 const BUILT_IN: [(&str, &str); 4] = [
@@ -64,27 +62,28 @@ struct Files(HashMap<String, Source>);
 impl FileResolver for Files {
     fn open_file(&self, name: &str) -> Result<File, protox::Error> {
         let built_in = BUILT_IN.iter().find(|(known, _)| *known == name);
-        match (self.0.get(name), built_in) {
-            (Some(Source::Text(text)), _) => File::from_source(name, text),
+        let file = match (self.0.get(name), built_in) {
+            (Some(Source::Text(text)), _) => {
+                limits::check_text(text).map_err(protox::Error::new)?;
+                File::from_source(name, text)
+            }
             (Some(Source::Descriptor(descriptor)), _) => {
                 // Of two values for a field the last one counts, so this renames the file.
                 let mut renamed = descriptor.clone();
                 string::encode(1, &name.to_owned(), &mut renamed);
                 File::decode_file_descriptor_proto(renamed.as_slice()).map_err(protox::Error::new)
             }
-            (None, Some((_, text))) => File::from_source(name, text),
-            (None, None) => GoogleFileResolver::new().open_file(name),
-        }
+            (None, Some((_, text))) => return File::from_source(name, text),
+            (None, None) => return GoogleFileResolver::new().open_file(name),
+        }?;
+        limits::check_file(&file).map_err(protox::Error::new)?;
+        Ok(file)
     }
 }
 
 pub(super) fn compile(source: Source, imports: &[Import<'_>]) -> Result<Schema, InvalidSchema> {
     let imports = imports.iter().map(|import| (import.name.to_owned(), Source::new(import.text)));
     let files: HashMap<_, _> = imports.chain([(NAME.to_owned(), source)]).collect();
-    if files.values().any(|file| matches!(file, Source::Text(text) if nesting(text) > MAX_NESTING))
-    {
-        return Err(InvalidSchema(format!("it is nested more than {MAX_NESTING} deep")));
-    }
     let mut compiler = Compiler::with_file_resolver(Files(files));
     // Only the debug form names the line and the column.
     compiler.open_file(NAME).map_err(|error| InvalidSchema(format!("{error:?}")))?;
@@ -93,45 +92,4 @@ pub(super) fn compile(source: Source, imports: &[Import<'_>]) -> Result<Schema, 
     let file = compiler.descriptor_pool().get_file_by_name(NAME);
     let schema = file.zip(set).map(|(file, descriptor)| Schema { file, descriptor });
     schema.ok_or_else(|| InvalidSchema("it has no file".to_owned()))
-}
-
-/// The deepest nesting of brackets outside of strings and comments.
-fn nesting(text: &str) -> usize {
-    let (mut depth, mut deepest) = (0_usize, 0);
-    let mut rest = text.as_bytes();
-    while let [first, tail @ ..] = rest {
-        rest = match (first, tail) {
-            (b'/', [b'/', ..]) => behind(tail, b"\n"),
-            (b'/', [b'*', comment @ ..]) => behind(comment, b"*/"),
-            (b'"' | b'\'', _) => behind_string(tail, *first),
-            (b'{' | b'[' | b'<', _) => {
-                depth += 1;
-                deepest = deepest.max(depth);
-                tail
-            }
-            (b'}' | b']' | b'>', _) => {
-                depth = depth.saturating_sub(1);
-                tail
-            }
-            _ => tail,
-        };
-    }
-    deepest
-}
-
-fn behind<'a>(text: &'a [u8], end: &[u8]) -> &'a [u8] {
-    text.windows(end.len())
-        .position(|window| window == end)
-        .map_or(&[], |at| &text[at + end.len()..])
-}
-
-fn behind_string(mut text: &[u8], quote: u8) -> &[u8] {
-    loop {
-        text = match text {
-            [b'\\', _, rest @ ..] => rest,
-            [last, rest @ ..] if *last == quote || *last == b'\n' => return rest,
-            [_, rest @ ..] => rest,
-            [] => return text,
-        };
-    }
 }

@@ -2,6 +2,7 @@
 
 mod compare;
 mod compile;
+mod limits;
 mod options;
 mod print;
 mod print_message;

@@ -131,6 +131,40 @@ fn imported_messages_are_compared_too() {
     assert_eq!(found[0].path, "A.x");
 }
 
+#[test]
+fn what_is_too_deep_or_too_long_for_the_linker_is_refused() {
+    use base64::Engine;
+    use protox::prost::Message;
+    let with = |rest: String| {
+        format!(
+            "syntax = 'proto2'; import 'google/protobuf/descriptor.proto';
+            message N {{ optional N n = 1; optional int32 v = 2; }}
+            extend google.protobuf.FileOptions {{ optional N o = 5000; }} {rest}"
+        )
+    };
+    let name = |depth| with(format!("option (o){}.v = 1;", ".n".repeat(depth)));
+    let value = |open: &str, depth| {
+        with(format!("option (o) = {{ {} {} }};", open.repeat(depth), "}".repeat(depth)))
+    };
+    let unlinked = |text: String| {
+        let file = protox::file::File::from_source("a", &text).unwrap();
+        super::STANDARD.encode(file.file_descriptor_proto().encode_to_vec())
+    };
+    parse(&name(30));
+    parse(&value("n {", 31));
+    for (text, limit) in [
+        (name(10_000), "32 deep"),
+        (unlinked(name(10_000)), "32 deep"),
+        (unlinked(value("n {", 10_000)), "32 deep"),
+        (value("n { # }\n", 10_000), "32 deep"),
+        ("message M { option (o) = { > }; ".repeat(10_000), "32 deep"),
+        (format!("package a{};", ".a".repeat(1_000)), "1024 bytes"),
+    ] {
+        let error = Parsed::new(PROTOBUF, &text, &[]).unwrap_err().to_string();
+        assert!(error.contains(limit), "{error}");
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 200, ..seeded() })]
 

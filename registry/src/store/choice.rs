@@ -1,4 +1,4 @@
-//! What the members of the group tell each other, and who is elected by it.
+//! What the members of the group send each other, and who is elected by it.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,7 +12,7 @@ pub(super) struct Introduction {
     pub(super) led_in: Option<i32>,
 }
 
-/// What each member is told.
+/// What each member receives.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Elected {
     pub(super) member_id: String,
