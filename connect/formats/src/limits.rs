@@ -1,5 +1,7 @@
 //! How large and deep schemas and values may be.
 
+use std::cell::Cell;
+
 use crate::format::FormatError;
 
 /// Levels of a schema or a value. Code that walks them recurses.
@@ -9,10 +11,16 @@ pub const MAX_DEPTH: usize = 64;
 pub const MAX_TYPES: usize = 100_000;
 
 /// Values that a record may hold however short it is. Some values take no bytes, so its length alone is no limit.
-pub const FREE_VALUES: usize = 100_000;
+pub const FREE_VALUES: usize = 10_000;
 
 /// Further values that a record may hold for each of its bytes.
 pub const VALUES_PER_BYTE: usize = 4;
+
+/// The same, counting the fields that a union or a message leaves empty.
+pub const SPARSE_VALUES_PER_BYTE: usize = 32;
+
+/// Values that a record may hold however long it is.
+pub const MAX_VALUES: usize = 5_000_000;
 
 pub(crate) fn check_depth(depth: usize) -> Result<(), FormatError> {
     if depth > MAX_DEPTH {
@@ -48,11 +56,19 @@ impl Visited {
 
 /// Counts down the values that one record may still hold.
 #[derive(Debug)]
-pub(crate) struct Allowance(std::cell::Cell<usize>);
+pub(crate) struct Allowance {
+    dense: Cell<usize>,
+    /// Counts empty fields in full.
+    all: Cell<usize>,
+}
 
 impl Allowance {
     pub(crate) fn for_bytes(length: usize) -> Allowance {
-        Allowance(length.saturating_mul(VALUES_PER_BYTE).saturating_add(FREE_VALUES).into())
+        let values = |per_byte| length.saturating_mul(per_byte).saturating_add(FREE_VALUES);
+        Allowance {
+            dense: values(VALUES_PER_BYTE).into(),
+            all: values(SPARSE_VALUES_PER_BYTE).min(MAX_VALUES).into(),
+        }
     }
 
     /// `1e4000` is short, and the work for it grows with the square of its digits.
@@ -60,12 +76,25 @@ impl Allowance {
         self.take(bytes * bytes / 64)
     }
 
-    /// After a failure nothing is left, also for a caller that goes on.
     pub(crate) fn take(&self, values: usize) -> Result<(), FormatError> {
-        let Some(left) = self.0.take().checked_sub(values) else {
-            return Err(FormatError::data("the record has too many values for its length"));
+        self.take_both(values, values)
+    }
+
+    /// For the fields of a union or a message: a few bytes make a wide struct, and that is no abuse.
+    pub(crate) fn take_sparse(&self, fields: usize) -> Result<(), FormatError> {
+        self.take_both(fields / (SPARSE_VALUES_PER_BYTE / VALUES_PER_BYTE), fields)
+    }
+
+    /// After a failure nothing is left, also for a caller that goes on.
+    fn take_both(&self, dense: usize, all: usize) -> Result<(), FormatError> {
+        let left = self.dense.take().checked_sub(dense).zip(self.all.take().checked_sub(all));
+        let Some((dense, all)) = left else {
+            return Err(FormatError::data(format!(
+                "the record has too many values for its length, or more than {MAX_VALUES}"
+            )));
         };
-        self.0.set(left);
+        self.dense.set(dense);
+        self.all.set(all);
         Ok(())
     }
 }

@@ -67,8 +67,7 @@ impl Reading {
             },
             Step::Union(branches) => match input.one_of(branches)? {
                 Some((member, reading)) => {
-                    // A wide union makes a wide struct of two bytes, and that is no abuse.
-                    input.allowance.take(branches.len() / 8)?;
+                    input.allowance.take_sparse(branches.len())?;
                     model::union_of(&self.schema, *member, reading.read(input)?)?
                 }
                 None => Value::Null,

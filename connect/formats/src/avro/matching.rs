@@ -53,6 +53,13 @@ pub(super) fn matching(
             return None;
         }
     }
+    // The bytes of a decimal without its scale would be another number.
+    if let (Some(scale), None) = (logical::decimal_scale(schema), node.text("logicalType")) {
+        let mut stated = model::stated_parameters(&node.attributes);
+        if !stated.any(|(name, value)| name == logical::SCALE && value.parse() == Ok(scale)) {
+            return None;
+        }
+    }
     let Some(full_name) = node.name.as_deref() else { return Some(found) };
     let named = |name: &str| name == full_name || name == identifier::split(full_name).1;
     Some(if schema.name().is_some_and(named) || member.is_some_and(named) {

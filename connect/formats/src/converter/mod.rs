@@ -11,10 +11,11 @@ mod settings;
 mod writing;
 
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use connect_api::converter::RawHeader;
-use connect_api::{Converter, DataError, Role, Schema, SchemaAndValue};
+use connect_api::{ConnectError, Converter, DataError, Role, Schema, SchemaAndValue};
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -25,6 +26,9 @@ use self::settings::Settings;
 use crate::format::Format;
 use crate::registry::{RegistryClient, RegistryError};
 use crate::wire::{self, SchemaId};
+
+/// How long a refusal is repeated without asking the registry again.
+const REFUSAL_LIFETIME: Duration = Duration::from_secs(1);
 
 /// What a conversion lacks.
 #[derive(Serialize, Deserialize)]
@@ -54,6 +58,8 @@ struct RegistryConverter {
     writers: Mutex<Cache<Option<Schema>, Arc<writing::Writer>>>,
     /// By subject and the text of the values' own schema, from a fetch until the conversion that needed it.
     targets: Mutex<Cache<String, writing::Target>>,
+    /// By the text of the [`Need`], with the time of the refusal.
+    refusals: Mutex<Cache<(), (Instant, DataError)>>,
 }
 
 impl RegistryConverter {
@@ -67,6 +73,7 @@ impl RegistryConverter {
             decoders: Mutex::new(Cache::new(settings.cache_size)),
             writers: Mutex::new(Cache::new(settings.cache_size)),
             targets: Mutex::new(Cache::new(settings.cache_size)),
+            refusals: Mutex::new(Cache::new(settings.cache_size)),
             format,
             role,
             settings,
@@ -110,11 +117,20 @@ impl Converter for RegistryConverter {
 
     fn fetch<'a>(&'a self, what: &'a str) -> BoxFuture<'a, Result<(), DataError>> {
         Box::pin(async move {
-            match serde_json::from_str(what) {
+            let refusal = self.refusals.lock().get(what, |()| true).map(|(_, it)| it.clone());
+            if let Some((_, error)) = refusal.filter(|(at, _)| at.elapsed() < REFUSAL_LIFETIME) {
+                return Err(error);
+            }
+            let fetched = match serde_json::from_str(what) {
                 Ok(Need::Schema { topic, id }) => self.fetch_schema(&topic, id).await,
                 Ok(Need::Target { subject, text }) => self.fetch_target(&subject, text).await,
                 Err(_) => Err(DataError::new("the converter did not ask for this")),
-            }
+            };
+            fetched.inspect_err(|error| {
+                if !ConnectError::from(error.clone()).is_retriable() {
+                    self.refusals.lock().insert(what, (), (Instant::now(), error.clone()));
+                }
+            })
         })
     }
 }
@@ -122,8 +138,5 @@ impl Converter for RegistryConverter {
 /// `what` completes "failed to …".
 fn registry_failure(what: &str, error: &RegistryError) -> DataError {
     let message = format!("failed to {what}: {error}");
-    match error {
-        RegistryError::Unavailable { .. } => DataError::retriable(message),
-        _ => DataError::new(message),
-    }
+    if error.is_retriable() { DataError::retriable(message) } else { DataError::new(message) }
 }

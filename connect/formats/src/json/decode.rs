@@ -3,10 +3,11 @@
 use std::collections::HashMap;
 
 use bytes::Bytes;
-use connect_api::{Schema, SchemaAndValue, Type, Value, logical};
+use connect_api::{Schema, SchemaAndValue, Value, logical};
 
 use super::primitives::Payload;
-use super::text::{ARRAY, OBJECT, Text};
+use super::text::Text;
+use super::unions;
 use crate::format::{Decoder, FormatError};
 use crate::model;
 
@@ -18,7 +19,7 @@ pub(super) struct Reading {
     pub(super) keeps_null: bool,
     /// That of a decimal.
     scale: Option<i32>,
-    step: Step,
+    pub(super) step: Step,
 }
 
 #[derive(Debug)]
@@ -31,18 +32,22 @@ pub(super) enum Step {
     Struct {
         fields: Vec<Reading>,
         places: HashMap<String, usize>,
+        /// For each field, whether the schema lists it as `required`.
+        required: Vec<bool>,
+        /// The schema forbids other properties.
+        closed: bool,
     },
     Union(Vec<Reading>),
 }
 
-type Read<T = Value> = Result<T, FormatError>;
+pub(super) type Read<T = Value> = Result<T, FormatError>;
 
 impl Reading {
     pub(super) fn new(schema: Schema, step: Step) -> Reading {
         Reading { keeps_null: false, scale: logical::decimal_scale(&schema), schema, step }
     }
 
-    fn read(&self, text: Text<'_>, payload: &Payload<'_>) -> Read {
+    pub(super) fn read(&self, text: Text<'_>, payload: &Payload<'_>) -> Read {
         if text.is_null() {
             let value = if self.keeps_null { Some(Value::Null) } else { self.absent(payload)? };
             return value.ok_or_else(|| FormatError::unexpected(&Value::Null));
@@ -70,12 +75,10 @@ impl Reading {
                 });
                 pairs.collect::<Read<_>>().map(Value::Map)
             }
-            Step::Struct { fields, places } => self.structure(fields, places, text, payload),
+            Step::Struct { fields, places, .. } => self.structure(fields, places, text, payload),
             Step::Union(members) => {
-                let none =
-                    || FormatError::data(format!("{} fits no member of the union", text.kind()));
-                let (_, at) = best(members, text, payload)?.ok_or_else(none)?;
-                model::union_of(&self.schema, at, members[at].read(text, payload)?)
+                let (at, value) = unions::read(members, text, payload)?;
+                model::union_of(&self.schema, at, value)
             }
         }
     }
@@ -118,44 +121,6 @@ impl Reading {
         }
         model::structure(&self.schema, values)
     }
-
-    /// How well a value fits, as far as its first level says.
-    fn score(&self, text: Text<'_>, payload: &Payload<'_>) -> Read<Option<usize>> {
-        Ok(match &self.step {
-            // Any string may happen to be Base64.
-            Step::Primitive => self
-                .read(text, payload)
-                .ok()
-                .map(|_| usize::from(self.schema.type_() != Type::Bytes)),
-            Step::Array(_) | Step::Pairs(_) => (text.kind() == ARRAY).then_some(0),
-            Step::Union(members) => best(members, text, payload)?.map(|(score, _)| score),
-            _ if text.kind() != OBJECT => None,
-            Step::Object(_) => Some(1),
-            Step::Struct { places, .. } => {
-                payload.allowance.take(text.0.len() / 64)?;
-                let known =
-                    |key: Text<'_>| key.string().is_ok_and(|key| places.contains_key(&*key));
-                Some(2 * text.members()?.into_iter().filter(|(key, _)| known(*key)).count())
-            }
-        })
-    }
-}
-
-/// The score and the place of the first member of a union that fits best.
-fn best(
-    members: &[Reading],
-    text: Text<'_>,
-    payload: &Payload<'_>,
-) -> Read<Option<(usize, usize)>> {
-    payload.allowance.take(members.len() / 2)?;
-    let mut best = None;
-    for (at, member) in members.iter().enumerate() {
-        let score = member.score(text, payload)?;
-        if score > best.map(|(score, _)| score) {
-            best = score.map(|score| (score, at));
-        }
-    }
-    Ok(best)
 }
 
 impl Decoder for Reading {

@@ -2,39 +2,62 @@
 
 use connect_api::{Schema, Type, logical};
 
-use super::is_union;
+use super::decode::{Reading, Step};
+use super::{JsonSchema, is_union};
 use crate::format::FormatError;
+use crate::model;
+
+type Held = Result<(), FormatError>;
 
 /// Leaves out whether the value itself may be null: a null key or value has no payload.
-pub(super) fn holds(theirs: &Schema, ours: &Schema) -> Result<(), FormatError> {
+pub(super) fn holds(format: &JsonSchema, theirs: &Reading, ours: &Schema) -> Held {
     if is_union(ours) {
-        return ours.fields().iter().try_for_each(|member| holds(theirs, &member.schema));
+        return ours.fields().iter().try_for_each(|member| holds(format, theirs, &member.schema));
     }
-    let fits = if is_union(theirs) {
-        theirs.fields().iter().any(|member| holds(&member.schema, ours).is_ok())
-    } else {
-        type_holds(theirs, ours)
+    let fits = match &theirs.step {
+        Step::Union(members) => members.iter().any(|member| holds(format, member, ours).is_ok()),
+        _ => type_holds(&theirs.schema, ours),
     };
     if !fits {
-        let why = format!("{} cannot be written as its {}", ours.type_(), theirs.type_());
+        let why = format!("{} cannot be written as its {}", ours.type_(), theirs.schema.type_());
         return Err(FormatError::schema(why));
     }
-    let parts = [Schema::key_schema, Schema::value_schema];
-    let mut parts = parts.iter().filter_map(|part| part(theirs).zip(part(ours)));
-    parts.try_for_each(|(theirs, ours)| part_holds(theirs, Some(ours)))?;
-    let fields = if is_union(theirs) { &[] } else { theirs.fields() };
-    fields.iter().try_for_each(|field| {
-        let own = ours.field(&field.name).map(|(_, schema)| schema);
-        part_holds(&field.schema, own).map_err(|error| error.in_field(&field.name))
-    })
+    match &theirs.step {
+        Step::Primitive | Step::Union(_) => Ok(()),
+        Step::Array(item) | Step::Object(item) => part_holds(format, item, model::items(ours)?),
+        Step::Pairs(pair) => {
+            part_holds(format, &pair.0, model::keys(ours)?)?;
+            part_holds(format, &pair.1, model::items(ours)?)
+        }
+        Step::Struct { fields, places, required, closed } => {
+            let mut needed = theirs.schema.fields().iter().zip(required).filter(|(_, is)| **is);
+            if let Some((field, _)) = needed.find(|(field, _)| ours.field(&field.name).is_none()) {
+                let why = "it is required there, and missing here";
+                return Err(FormatError::schema(why).in_field(&field.name));
+            }
+            ours.fields().iter().try_for_each(|own| {
+                let held = match places.get(own.name.as_str()) {
+                    Some(place) => part_holds(format, &fields[*place], &own.schema),
+                    None if *closed => Err(FormatError::schema(
+                        "the registered schema allows no further properties",
+                    )),
+                    None => Ok(()),
+                };
+                held.map_err(|error| error.in_field(&own.name))
+            })
+        }
+    }
 }
 
-fn part_holds(theirs: &Schema, ours: Option<&Schema>) -> Result<(), FormatError> {
-    let may_lack = ours.is_none_or(|ours| ours.is_optional() && ours.default_value().is_none());
-    if may_lack && !theirs.is_optional() && theirs.default_value().is_none() {
-        return Err(FormatError::schema("it is required there, and here optional or missing"));
+/// Null is written as `null`, which a property does not allow just because it may be missing.
+fn part_holds(format: &JsonSchema, theirs: &Reading, ours: &Schema) -> Held {
+    let writes_null = ours.is_optional() && (format.keep_nulls || ours.default_value().is_none());
+    if writes_null && !theirs.schema.is_optional() {
+        return Err(FormatError::schema(
+            "it is optional, and the registered schema does not allow null",
+        ));
     }
-    ours.map_or(Ok(()), |ours| holds(theirs, ours))
+    holds(format, theirs, ours)
 }
 
 fn type_holds(theirs: &Schema, ours: &Schema) -> bool {

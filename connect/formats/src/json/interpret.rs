@@ -1,5 +1,7 @@
 //! From a JSON Schema to the shape of Connect's schema, and the plan for reading its values.
 
+use std::collections::HashSet;
+
 use connect_api::{SchemaBuilder, Type};
 use serde_json::Value as Json;
 
@@ -61,7 +63,12 @@ impl<'a> Interpreter<'a> {
             (None | Some("object"), _) if !members.is_empty() => {
                 self.union(part, members.into_iter().map(|member| (member, None)).collect(), place)
             }
-            (None, Some(first)) => self.any(*first, place),
+            (None, Some(first)) => {
+                for other in part.list("allOf").into_iter().skip(1) {
+                    self.check_members(other, &HashSet::new(), false, 0)?;
+                }
+                self.any(*first, place)
+            }
             (type_, _) => self.typed(part, type_, place),
         }
     }

@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | Connect's schema | text | `describe` |
 //! | Connect's schema | a plan for writing | `encode`; `holds` compares it with somebody else's schema |
-//! | text | Connect's schema and a plan for reading | `documents`, `interpret`, `objects`, `annotate`, `decode`, `primitives`, `text` |
+//! | text | Connect's schema and a plan for reading | `documents`, `interpret`, `objects`, `annotate`, `decode`, `unions`, `primitives`, `text` |
 //!
 //! A schema gives values their types. Its other conditions, such as `minimum` or `pattern`, are not checked.
 
@@ -18,6 +18,7 @@ mod interpret;
 mod objects;
 mod primitives;
 mod text;
+mod unions;
 
 use connect_api::{Schema, Type};
 
@@ -81,8 +82,8 @@ impl Format for JsonSchema {
         let schema = crate::model::required(schema)?;
         let writing = encode::Writing::new(self, schema, 0)?;
         if fit == Fit::Strict {
-            let reader = JsonSchema { optional_unless_required: true, ..*self };
-            holds::holds(&interpret::interpret(&reader, target, None)?.schema, schema)?;
+            let reader = JsonSchema { optional_unless_required: false, ..*self };
+            holds::holds(self, &interpret::interpret(&reader, target, None)?, schema)?;
         }
         Ok(Box::new(writing))
     }

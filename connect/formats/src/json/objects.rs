@@ -8,6 +8,7 @@ use super::annotate::Place;
 use super::decode::Step;
 use super::documents::Part;
 use super::interpret::{Interpreter, Read};
+use crate::format::FormatError;
 
 /// A name, its schema, and whether it is required.
 type Property<'a> = (&'a str, Part<'a>, bool);
@@ -15,10 +16,12 @@ type Property<'a> = (&'a str, Part<'a>, bool);
 impl<'a> Interpreter<'a> {
     pub(super) fn structure(&mut self, part: Part<'a>) -> Read<(SchemaBuilder, Step)> {
         let mut properties = self.properties(part, 0)?;
+        let names = properties.iter().map(|(name, ..)| *name).collect();
+        self.check_members(part, &names, false, 0)?;
         properties
             .sort_by_key(|(_, part, _)| part.json["connect.index"].as_u64().unwrap_or(u64::MAX));
         let (mut builder, mut fields) = (SchemaBuilder::structure(), Vec::new());
-        let mut places = HashMap::new();
+        let (mut places, mut all_required) = (HashMap::new(), Vec::new());
         for (name, part, required) in properties {
             if places.contains_key(name) {
                 continue;
@@ -30,8 +33,34 @@ impl<'a> Interpreter<'a> {
             builder = builder.field(name, reading.schema.clone());
             places.insert(name.to_owned(), fields.len());
             fields.push(reading);
+            all_required.push(required);
         }
-        Ok((builder, Step::Struct { fields, places }))
+        let closed = part.json["additionalProperties"] == false;
+        Ok((builder, Step::Struct { fields, places, required: all_required, closed }))
+    }
+
+    /// Refuses members of `oneOf` and `anyOf` that declare data which a struct of the `known` names would lose.
+    pub(super) fn check_members(
+        &mut self,
+        part: Part<'a>,
+        known: &HashSet<&str>,
+        in_member: bool,
+        depth: usize,
+    ) -> Read<()> {
+        self.visited.enter(depth)?;
+        let own = part.json["properties"].as_object().filter(|_| in_member);
+        for (name, json) in own.into_iter().flatten() {
+            if !known.contains(name.as_str()) || !self.properties(part.inner(json), 0)?.is_empty() {
+                let why = "a oneOf or anyOf beside properties or in allOf cannot add properties; \
+                           declare them in the object itself, or all of them in each member";
+                return Err(FormatError::schema(why).in_field(name));
+            }
+        }
+        for other in part.list("allOf").into_iter().chain(self.documents.follow(part)?) {
+            self.check_members(other, known, in_member, depth + 1)?;
+        }
+        let mut members = part.list("oneOf").into_iter().chain(part.list("anyOf"));
+        members.try_for_each(|member| self.check_members(member, known, true, depth + 1))
     }
 
     /// Its own, and those of `allOf`.

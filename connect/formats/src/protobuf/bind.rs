@@ -2,14 +2,14 @@
 
 use std::collections::HashSet;
 
-use connect_api::{Schema, Type};
+use connect_api::{Schema, Type, logical};
 use protox::prost::encoding::WireType;
 use protox::prost_reflect::{FieldDescriptor, Kind, MessageDescriptor};
 
 use super::binary::key;
 use super::encode::{Field, Source, Step};
 use super::logical::Logical;
-use super::{Protobuf, names, scalars};
+use super::{Protobuf, compile, names, scalars};
 use crate::format::{Fit, FormatError};
 use crate::limits::Visited;
 use crate::model;
@@ -99,7 +99,13 @@ impl Binder<'_> {
             return Ok(None);
         };
         written.insert(field.number());
-        match self.field(&own.schema, &field, depth) {
+        let oneof = field.containing_oneof().filter(|oneof| oneof.fields().len() > 1);
+        let first = oneof.and_then(|oneof| Some(oneof.fields().next()?.number()));
+        let bound = self.field(&own.schema, &field, depth).map(|bound| match first {
+            Some(first) => Field::Member(first, bound.into()),
+            None => bound,
+        });
+        match bound {
             Err(error) if self.fit == Fit::Lenient => Ok(Some(Field::Refused(error))),
             bound => bound.map(Some).map_err(|error| error.in_field(&own.name)),
         }
@@ -137,6 +143,12 @@ impl Binder<'_> {
 
     fn value(&mut self, schema: &Schema, field: &FieldDescriptor, depth: usize) -> Bound<Step> {
         match (Logical::of_schema(schema), Logical::of_field(field)) {
+            (Some(Logical::Decimal(ours)), Some(Logical::Decimal(theirs)))
+                if ours > theirs && compile::meta(field, logical::SCALE).is_some() =>
+            {
+                let why = format!("a decimal of scale {ours} does not fit scale {theirs}");
+                Err(FormatError::schema(why))
+            }
             (Some(ours), Some(theirs)) if ours.message() == theirs.message() => {
                 Ok(Step::Logical(ours))
             }

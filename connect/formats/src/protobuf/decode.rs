@@ -85,7 +85,7 @@ impl Reading {
 impl Message {
     fn read(&self, bytes: &Bytes, allowance: &Allowance) -> Read<Vec<Value>> {
         // Fields that are not set take no bytes, so a wide message may well be short.
-        allowance.take(self.numbers.len() / 4)?;
+        allowance.take_sparse(self.numbers.len())?;
         let mut seen = vec![Seen::Nothing; self.slots.len()];
         binary::fields(bytes, |number, raw| {
             let Ok(at) = self.numbers.binary_search_by_key(&number, |(known, ..)| *known) else {

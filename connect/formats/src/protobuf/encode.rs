@@ -47,6 +47,8 @@ pub(super) enum Field {
     Packed(u64, Step),
     Map(u64, Box<[Field; 2]>),
     Oneof(Vec<Field>),
+    /// A field in a `oneof`, with the number of the first field there.
+    Member(u32, Box<Field>),
     /// The message has a field of that name that cannot hold its values.
     Refused(FormatError),
 }
@@ -81,11 +83,20 @@ impl Step {
             (Step::Logical(logical), _) => logical.put(value, out),
             (Step::Wrapper(field), _) => field.put(value, out),
             (Step::Struct(sources), Value::Struct(record)) => {
+                let mut oneofs = Vec::new();
                 sources.iter().try_for_each(|source| {
                     let own = record.values().get(source.index);
                     let own = own.ok_or_else(|| FormatError::unexpected(value))?;
                     let own = source.default.as_ref().filter(|_| own.is_null()).unwrap_or(own);
                     let name = || &record.schema().fields()[source.index].name;
+                    if let Some(oneof) = source.field.oneof(own) {
+                        // Readers would keep only the last.
+                        if oneofs.contains(&oneof) {
+                            let why = "another field of its oneof is set too; one must be null";
+                            return Err(FormatError::data(why).in_field(name()));
+                        }
+                        oneofs.push(oneof);
+                    }
                     source.field.put(own, out).map_err(|error| error.in_field(name()))
                 })
             }
@@ -100,6 +111,17 @@ impl Step {
 }
 
 impl Field {
+    /// The `oneof` of the message that this value sets.
+    fn oneof(&self, value: &Value) -> Option<u32> {
+        match (self, value) {
+            (Field::Member(oneof, _), _) if !value.is_null() => Some(*oneof),
+            (Field::Oneof(members), Value::Struct(union)) => {
+                model::member(union).and_then(|(at, value)| members.get(at)?.oneof(value))
+            }
+            _ => None,
+        }
+    }
+
     fn put(&self, value: &Value, out: &mut Vec<u8>) -> Written {
         match (self, value) {
             (Field::Required(key, step), _) => step.put_keyed(*key, value, out),
@@ -133,6 +155,7 @@ impl Field {
                     model::member(union).and_then(|(at, value)| Some((members.get(at)?, value)));
                 set.map_or(Ok(()), |(member, value)| member.put(value, out))
             }
+            (Field::Member(_, field), _) => field.put(value, out),
             (Field::Refused(error), _) => Err(error.clone()),
             _ => Err(FormatError::unexpected(value)),
         }

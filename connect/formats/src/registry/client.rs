@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use super::endpoint::subject_path;
-use super::transport::Transport;
+use super::transport::{GUIDS, Transport};
 use super::{Endpoint, Patience, RegistryError};
 use crate::format::Definition;
 use crate::wire::SchemaId;
@@ -94,7 +94,7 @@ impl RegistryClient {
     pub async fn schema(&self, id: SchemaId) -> Result<Registered, RegistryError> {
         let path = match id {
             SchemaId::Id(_) => format!("/schemas/ids/{id}"),
-            SchemaId::Guid(_) => format!("/schemas/guids/{id}"),
+            SchemaId::Guid(_) => format!("{GUIDS}{id}"),
         };
         self.complete(self.transport.ask(&path, None).await?).await
     }

@@ -11,7 +11,7 @@ pub use transport::{MAX_ANSWER_BYTES, Patience};
 /// Why a registry gave no schema or id.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RegistryError {
-    /// No instance answered, or each said that it cannot now. Only this error may pass by itself.
+    /// No instance answered as a registry does, or each said that it cannot now.
     #[error("the schema registry at {url} is not available: {why}")]
     Unavailable { url: String, why: String },
     #[error("the schema registry answered with status {status}: {message}")]
@@ -19,4 +19,11 @@ pub enum RegistryError {
     /// The question cannot be asked, or the answer cannot be used.
     #[error("{0}")]
     Unusable(String),
+}
+
+impl RegistryError {
+    /// Whether the cause is the registry or the access to it, and not the schema or id that was asked about.
+    pub fn is_retriable(&self) -> bool {
+        matches!(self, Self::Unavailable { .. } | Self::Refused { status: 403, .. })
+    }
 }

@@ -17,6 +17,8 @@ pub const MAX_ANSWER_BYTES: usize = 16 << 20;
 /// How much of a registry's message an error repeats.
 const MAX_MESSAGE_CHARS: usize = 2000;
 
+pub(super) const GUIDS: &str = "/schemas/guids/";
+
 const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 
 /// How long and how often a registry is asked.
@@ -36,7 +38,7 @@ pub struct Patience {
 pub(super) struct Transport {
     http: reqwest::Client,
     endpoints: Vec<Endpoint>,
-    /// The instance that answered last, which is asked first.
+    /// The instance that gave the last good answer, which is asked first.
     preferred: AtomicUsize,
     patience: Patience,
 }
@@ -71,13 +73,18 @@ impl Transport {
         let (mut at, mut retries, mut wait) = (first, self.patience.retries, self.patience.wait);
         loop {
             let answer = self.ask_one(&self.endpoints[at], path, body).await;
-            if !matches!(answer, Err(RegistryError::Unavailable { .. })) {
+            if answer.is_ok() {
                 self.preferred.store(at, Ordering::Relaxed);
+            }
+            if !answer.as_ref().is_err_and(RegistryError::is_retriable) {
                 return answer;
             }
             at = (at + 1) % count;
             if at == first {
-                let Some(left) = retries.checked_sub(1) else { return answer };
+                let forbidden = matches!(answer, Err(RegistryError::Refused { .. }));
+                let Some(left) = retries.checked_sub(1).filter(|_| !forbidden) else {
+                    return answer;
+                };
                 tokio::time::sleep(wait.min(self.patience.max_wait)).await;
                 (retries, wait) = (left, wait.saturating_mul(2));
             }
@@ -99,36 +106,51 @@ impl Transport {
             request = request.basic_auth(&credentials.user, Some(&credentials.password));
         }
         let unavailable = |why| RegistryError::Unavailable { url: endpoint.url.clone(), why };
-        let unusable =
-            |why| RegistryError::Unusable(format!("the answer of {} {why}", endpoint.url));
         let sent = request.header(ACCEPT, MEDIA_TYPE).send().await;
         let mut response = sent.map_err(|error| unavailable(cause(&error)))?;
         let mut answer = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(|e| unavailable(cause(&e)))? {
             if answer.len() + chunk.len() > MAX_ANSWER_BYTES {
-                return Err(unusable(format!("is longer than {MAX_ANSWER_BYTES} bytes")));
+                let why = format!(
+                    "the answer of {} is longer than {MAX_ANSWER_BYTES} bytes",
+                    endpoint.url
+                );
+                return Err(RegistryError::Unusable(why));
             }
             answer.extend_from_slice(&chunk);
         }
         let status = response.status();
         if status.is_success() {
-            return serde_json::from_slice(&answer)
-                .map_err(|error| unusable(format!("is not that of a schema registry: {error}")));
+            return serde_json::from_slice(&answer).map_err(|error| {
+                unavailable(format!("the answer is not that of a schema registry: {error}"))
+            });
         }
+        let answer: Json = serde_json::from_slice(&answer).unwrap_or_default();
         let message = message(status, &answer);
-        if status.is_server_error() || matches!(status.as_u16(), 408 | 429) {
+        if !is_refusal(path, status, &answer) {
             return Err(unavailable(format!("status {}: {message}", status.as_u16())));
         }
         Err(RegistryError::Refused { status: status.as_u16(), message })
     }
 }
 
-fn message(status: StatusCode, answer: &[u8]) -> String {
+/// Whether the answer is about the question. A record must not fail because of a proxy or a wrong URL.
+fn is_refusal(path: &str, status: StatusCode, answer: &Json) -> bool {
+    match (status.as_u16(), answer["error_code"].as_u64()) {
+        (403, _) => true,
+        // An unknown subject or id has a longer code, such as 40401. This one is for an unknown path.
+        // A registry without GUIDs lacks their path, and any record that begins with a 1 names one.
+        (404, Some(404)) => path.starts_with(GUIDS),
+        (401 | 408 | 429, _) => false,
+        (_, code) => status.is_client_error() && code.is_some(),
+    }
+}
+
+fn message(status: StatusCode, answer: &Json) -> String {
     // Not the server's words, which may repeat the credentials.
     if status == StatusCode::UNAUTHORIZED {
         return "the user or the password is missing or wrong".to_owned();
     }
-    let answer: Json = serde_json::from_slice(answer).unwrap_or_default();
     let said = answer["message"].as_str().or(status.canonical_reason()).unwrap_or_default();
     said.chars().take(MAX_MESSAGE_CHARS).collect()
 }

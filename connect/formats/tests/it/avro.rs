@@ -155,3 +155,10 @@ fn values_without_a_schema_come_back_without_one() {
         "levels deep",
     );
 }
+
+#[test]
+fn a_decimal_is_not_written_without_its_scale() {
+    let (schema, value) = (logical::decimal(2).build(), Value::Bytes(vec![5].into()));
+    let written = write_as(&Avro::default(), &schema, &value, "\"bytes\"", Fit::Strict);
+    assert_refused(written, "decimal of scale 2 cannot be written as its bytes");
+}

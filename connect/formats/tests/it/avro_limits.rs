@@ -26,7 +26,8 @@ fn lengths_counts_and_indexes_are_not_believed() {
     let huge = b"\xfe\xff\xff\xff\xff\xff\xff\xff\xff\x01";
     let nothings = json!({"type": "array", "items": {"type": "record", "name": "E", "fields": []}});
     for (schema, bytes, words) in [
-        (nothings, &huge[..], "too many values"),
+        (nothings.clone(), &huge[..], "too many values"),
+        (nothings, b"\xc0\x9a\x0c\0", "too many values"),
         (json!("string"), huge, "end before"),
         (json!("string"), b"\x01", "negative"),
         (json!("string"), b"\x02\xff", "not UTF-8"),
@@ -37,4 +38,17 @@ fn lengths_counts_and_indexes_are_not_believed() {
     ] {
         assert_refused(read(&Avro::default(), &schema.to_string(), bytes), words);
     }
+}
+
+#[test]
+fn the_empty_fields_of_wide_unions_count() {
+    let branch = |at| json!({"type": "record", "name": format!("E{at}"), "fields": []});
+    let schema = json!({"type": "array", "items": (0..1000).map(branch).collect::<Vec<_>>()});
+    let read = |count: &[u8], length| {
+        read(&Avro::default(), &schema.to_string(), &[count, &vec![0; length]].concat())
+    };
+    assert!(read(b"\x0a", 6).is_ok());
+    // 60 items in a short record, and 30,000 in a long one.
+    assert_refused(read(b"\x78", 61), "too many values");
+    assert_refused(read(b"\xe0\xd4\x03", 1 << 20), "too many values");
 }

@@ -157,6 +157,10 @@ async fn references_and_headers_are_followed() {
     assert_eq!(avro.read("A/", &headers, &Bytes::from_static(b"\x02")).await.unwrap(), prefixed);
 
     let by_guid = avro.read("t", &[], &Bytes::from_static(&[1; 18])).await;
+    let negative = avro.read("t", &[], &Bytes::from_static(b"\0\xff\0\0\0")).await;
+    for unknown in [by_guid.clone(), negative] {
+        assert!(!ConnectError::from(unknown.unwrap_err()).is_retriable());
+    }
     assert_refused(by_guid, "failed to fetch schema 01010101-0101-0101-0101-010101010101");
 
     let bytes = avro.write("t", &prefixed).await.unwrap();

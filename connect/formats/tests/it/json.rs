@@ -94,3 +94,56 @@ fn what_connect_cannot_hold_is_refused() {
     assert_refused(read(json!({"type": "string"}), &[b'['; 100_000]), "not JSON");
     assert_refused(JsonSchema::default().describe(None), "has no schema");
 }
+
+#[test]
+fn members_beside_properties_cannot_add_any() {
+    let read =
+        |schema: Json| read(&JsonSchema::default(), &schema.to_string(), br#"{"id":1,"iban":"X"}"#);
+    let id = json!({"id": {"type": "integer"}});
+    let members = json!([{"properties": {"iban": {"type": "string"}}}]);
+    for schema in [
+        json!({"properties": id, "oneOf": members}),
+        json!({"allOf": [{"properties": id}, {"anyOf": members}]}),
+        json!({"allOf": [{"type": "object"}, {"oneOf": members}]}),
+    ] {
+        assert_refused(read(schema), "field \"iban\": a oneOf or anyOf");
+    }
+    assert!(read(json!({"properties": id, "anyOf": [{"required": ["id"]}]})).is_ok());
+}
+
+#[test]
+fn a_union_takes_the_member_that_holds_the_value() {
+    let text = json!({"type": "string"});
+    let object = |properties| json!({"properties": properties});
+    let array = |type_| json!({"type": "array", "items": {"type": type_}});
+    let kind = |name| object(json!({"kind": {"const": name}}));
+    let (id, map) =
+        (object(json!({"id": text})), json!({"type": "object", "additionalProperties": text}));
+    for (members, value, expected) in [
+        ([object(json!({"id": text, "reason": text})), id.clone()], json!({"id": "1"}), None),
+        ([array("integer"), array("string")], json!(["a"]), None),
+        ([id, map], json!({"id": "1", "x": "2"}), Some(json!([["id", "1"], ["x", "2"]]))),
+        ([kind("a"), kind("b")], json!({"kind": "b"}), None),
+    ] {
+        let schema = json!({"oneOf": members}).to_string();
+        let found = read(&JsonSchema::default(), &schema, value.to_string().as_bytes()).unwrap();
+        let second = &plain(&found.value)["io.confluent.connect.json.OneOf.field.1"];
+        assert_eq!(*second, expected.unwrap_or(value));
+    }
+}
+
+#[test]
+fn the_strict_check_refuses_what_the_schema_would_forbid() {
+    let schema = SchemaBuilder::structure().field("note", Schema::optional_string()).build();
+    let value = record(&schema, [Value::Null]);
+    let write = |target: Json| {
+        write_as(&JsonSchema::default(), &schema, &value, &target.to_string(), Fit::Strict)
+    };
+    assert_refused(write(json!({"properties": {"note": {"type": "string"}}})), "not allow null");
+    assert_refused(write(json!({"type": "object", "additionalProperties": false})), "no further");
+    let mut target =
+        json!({"properties": {"note": {"type": ["string", "null"]}, "id": {"type": "integer"}}});
+    assert!(write(target.clone()).is_ok());
+    target["required"] = json!(["id"]);
+    assert_refused(write(target), "required there");
+}

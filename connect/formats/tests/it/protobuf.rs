@@ -129,3 +129,41 @@ fn what_cannot_be_held_is_refused() {
     let nested = SchemaBuilder::structure().field("f", lists).build();
     assert_refused(format.describe(Some(&nested)), "cannot nest");
 }
+
+#[test]
+fn only_one_field_of_a_oneof_may_be_set() {
+    let target = "syntax = 'proto3'; message M { oneof pay { string card = 1; string iban = 2; } }";
+    let (format, text) = (Protobuf::default(), Schema::optional_string);
+    let schema = SchemaBuilder::structure().field("card", text()).field("iban", text()).build();
+    let write = |card| {
+        write_as(
+            &format,
+            &schema,
+            &record(&schema, [card, Value::string("i")]),
+            target,
+            Fit::Strict,
+        )
+    };
+    assert_refused(write(Value::string("c")), "another field of its oneof");
+    let found = read(&format, target, &write(Value::Null).unwrap()).unwrap();
+    assert_eq!(plain(&found.value), json!({"pay_0": {"card": null, "iban": "i"}}));
+}
+
+#[test]
+fn a_decimal_needs_room_for_its_scale() {
+    let format = Protobuf::default();
+    let schema =
+        |scale| SchemaBuilder::structure().field("d", logical::decimal(scale).build()).build();
+    let target = format.describe(Some(&schema(2))).unwrap();
+    let write = |schema: Schema| {
+        write_as(
+            &format,
+            &schema,
+            &record(&schema, [Value::Bytes(vec![5].into())]),
+            &target,
+            Fit::Strict,
+        )
+    };
+    assert_refused(write(schema(4)), "scale 4 does not fit scale 2");
+    assert!(write(schema(1)).is_ok());
+}

@@ -1,0 +1,84 @@
+//! Which member of a union a value belongs to. JSON does not say it.
+
+use std::cmp::Reverse;
+
+use connect_api::{Type, Value};
+
+use super::ENUM;
+use super::decode::{Read, Reading, Step};
+use super::primitives::Payload;
+use super::text::{ARRAY, OBJECT, Text};
+use crate::format::FormatError;
+
+/// Going through this many bytes again counts as one value, which bounds the time for unions in unions.
+const BYTES_PER_VALUE: usize = 64;
+
+/// How well a value fits a member, as far as its first level says. The better comes last.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Score {
+    /// A struct that has only so many of the object's keys.
+    Keys(usize),
+    /// A map, which holds any key, or bytes: any string may happen to be Base64.
+    Possible,
+    Exact,
+}
+
+/// The place of the best member that can read the value, and what it reads.
+pub(super) fn read(
+    members: &[Reading],
+    text: Text<'_>,
+    payload: &Payload<'_>,
+) -> Read<(usize, Value)> {
+    let mut first_error = None;
+    for (_, at) in ranked(members, text, payload)? {
+        match members[at].read(text, payload) {
+            Ok(value) => return Ok((at, value)),
+            Err(error) => first_error = first_error.or(Some(error)),
+        }
+        payload.allowance.take(1 + text.0.len() / BYTES_PER_VALUE)?;
+    }
+    let none = || FormatError::data(format!("{} fits no member of the union", text.kind()));
+    Err(first_error.unwrap_or_else(none))
+}
+
+/// The scores and places of the members that may fit, the best first.
+fn ranked(members: &[Reading], text: Text<'_>, payload: &Payload<'_>) -> Read<Vec<(Score, usize)>> {
+    payload.allowance.take_sparse(members.len())?;
+    let mut ranked = Vec::new();
+    for (at, member) in members.iter().enumerate() {
+        ranked.extend(score(member, text, payload)?.map(|score| (score, at)));
+    }
+    ranked.sort_by_key(|(score, _)| Reverse(*score));
+    Ok(ranked)
+}
+
+fn score(member: &Reading, text: Text<'_>, payload: &Payload<'_>) -> Read<Option<Score>> {
+    Ok(match &member.step {
+        Step::Primitive if excludes(member, text) || member.read(text, payload).is_err() => None,
+        Step::Primitive if member.schema.type_() == Type::Bytes => Some(Score::Possible),
+        Step::Primitive => Some(Score::Exact),
+        Step::Array(_) | Step::Pairs(_) => (text.kind() == ARRAY).then_some(Score::Possible),
+        Step::Union(members) => ranked(members, text, payload)?.first().map(|(score, _)| *score),
+        _ if text.kind() != OBJECT => None,
+        Step::Object(_) => Some(Score::Possible),
+        Step::Struct { fields, places, .. } => {
+            payload.allowance.take(text.0.len() / BYTES_PER_VALUE)?;
+            let (given, mut known) = (text.members()?, 0);
+            for (key, value) in &given {
+                match places.get(&*key.string()?) {
+                    Some(place) if excludes(&fields[*place], *value) => return Ok(None),
+                    Some(_) => known += 1,
+                    None => {}
+                }
+            }
+            Some(if known > 0 && known == given.len() { Score::Exact } else { Score::Keys(known) })
+        }
+    })
+}
+
+/// Whether the value is a string that the `enum` or `const` of a schema does not have.
+fn excludes(reading: &Reading, text: Text<'_>) -> bool {
+    let parameters = reading.schema.parameters();
+    parameters.contains_key(ENUM)
+        && text.string().is_ok_and(|symbol| !parameters.contains_key(&format!("{ENUM}.{symbol}")))
+}
