@@ -64,11 +64,17 @@ pub(super) fn compile(definition: &Definition) -> Result<FileDescriptor, FormatE
 
 /// The parser recurses for each bracket, without a limit of its own.
 fn check_nesting(text: &str) -> Result<(), FormatError> {
-    let (mut letters, mut depth) = (text.bytes().peekable(), 0usize);
+    let (mut letters, mut open, mut dots) = (text.bytes().peekable(), Vec::new(), 0);
     while let Some(letter) = letters.next() {
         match letter {
-            b'{' | b'[' | b'<' => depth += 1,
-            b'}' | b']' | b'>' => depth = depth.saturating_sub(1),
+            b'{' | b'[' | b'<' => open.push(letter),
+            // In an option's value the parser passes over a bracket that closes nothing.
+            b'}' | b']' | b'>' => {
+                open.pop_if(|last| matches!(&[*last, letter], b"{}" | b"[]" | b"<>"));
+            }
+            // The option `(a).b.c` is a message inside a message. No name goes on after these signs.
+            b'.' => dots += 1,
+            b';' | b'=' | b',' | b':' => dots = 0,
             b'"' | b'\'' => {
                 while let Some(inner) = letters.next().filter(|c| ![letter, b'\n'].contains(c)) {
                     letters.next_if(|_| inner == b'\\');
@@ -81,7 +87,7 @@ fn check_nesting(text: &str) -> Result<(), FormatError> {
             _ => {}
         }
         // Its frames are large, so it gets half the levels.
-        check_depth(2 * depth)?;
+        check_depth(2 * open.len().max(dots))?;
     }
     Ok(())
 }
