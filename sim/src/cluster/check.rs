@@ -166,6 +166,11 @@ impl Checker {
         self.partitions.get(key).is_some_and(History::has_lost)
     }
 
+    /// The sequence after that of a producer's last committed batch in a partition.
+    pub(super) fn next_sequence(&self, key: &Key, producer: (i64, i16)) -> Option<i32> {
+        self.partitions.get(key)?.next_sequence(producer)
+    }
+
     /// A member is told that an offset is committed.
     pub(super) fn offset_told(&mut self, key: Key, offset: Offset) {
         let of = self.partitions.entry(key).or_default();

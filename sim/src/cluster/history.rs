@@ -54,6 +54,11 @@ impl History {
         self.unclean_epoch > 0
     }
 
+    /// The sequence after that of a producer's last committed batch.
+    pub(super) fn next_sequence(&self, producer: (i64, i16)) -> Option<i32> {
+        self.sequences.get(&producer).map(|(next, _)| *next)
+    }
+
     /// How far a replica that does not lead may believe records to be committed.
     pub(super) fn believable_end(&self) -> i64 {
         self.end.max(self.end_before)

@@ -181,6 +181,7 @@ impl World {
     ) -> Result<(), String> {
         let retry = self.now() + self.random.u64(5..60);
         let Kind::Producer(producer) = &mut self.clients[client].kind else { return Ok(()) };
+        let pid = producer.id;
         let found = producer.lanes.iter_mut().enumerate().find_map(|(index, lane)| {
             let at = lane.queue.iter().position(|out| out.ids.contains(&id))?;
             Some((index, lane, at))
@@ -188,6 +189,9 @@ impl World {
         let Some((index, lane, at)) = found else { return Ok(()) };
         let Some(topic_id) = lane.topic_id else { return Ok(()) };
         let key = (topic_id, self.plan.lane(index as i32).1);
+        // An old batch was taken once more, as below, and a later leader that has both copies has answered with the first one.
+        let next = pid.and_then(|pid| self.checker.next_sequence(&key, (pid, 0)));
+        let went_back = next.is_some_and(|next| next < lane.acknowledged);
         match result {
             Ok(base) => {
                 let Some(out) = lane.queue.remove(at) else { return Ok(()) };
@@ -212,7 +216,9 @@ impl World {
             // a late one, and none before it any more (KIP-360). Kafka's clients begin another epoch then. In any other case the
             // leader is wrong, unless this batch has overtaken the one before it: it is sent until it is taken.
             Err(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER)
-                if lane.acknowledged > lane.queue[at].sequence || self.checker.has_lost(&key) =>
+                if lane.acknowledged > lane.queue[at].sequence
+                    || went_back
+                    || self.checker.has_lost(&key) =>
             {
                 producer.begin_anew();
                 self.say(|| format!("client {client} goes on as another producer"));

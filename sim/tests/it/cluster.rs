@@ -66,6 +66,12 @@ fn planted_bugs_are_found() {
     are_found(&bugs, BUG_SEEDS);
 }
 
+/// Its records were deleted, a replica with a new disk has taken an old batch once more, and the answer names the first copy.
+#[test]
+fn a_producer_goes_on_whose_sequence_has_gone_back() {
+    run(Scenario::Disks, 1_225_000_469, None, false).unwrap();
+}
+
 #[test]
 fn a_seed_gives_the_same_run_again() {
     for scenario in
