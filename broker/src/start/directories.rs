@@ -3,12 +3,12 @@
 use std::path::{Path, PathBuf, absolute};
 use std::sync::Arc;
 
-use protocol::Uuid;
 use quorum::identity::{Identity, IdentityError};
 use storage::{Disk, DiskError, Flusher, LogDir, LogDirError, probe_room};
 use tokio_util::sync::CancellationToken;
 
 use super::StartError;
+use super::copies::{Listed, refuse_copies};
 use super::folder::take_folder;
 use crate::config::{Configs, list_items};
 use crate::entropy::SystemEntropy;
@@ -71,13 +71,25 @@ impl Opener<'_> {
         if notes.is_none() && !paths.is_empty() {
             notes = Some(Notes::new(self.metadata_disk, &dir));
         }
-        let attempts = paths.iter().map(|path| {
+        let (mut further, mut closed, mut listed) = (Vec::new(), Vec::new(), Vec::new());
+        for path in paths {
             let name = path.display().to_string();
             let known = notes.as_ref().and_then(|notes| notes.id_of(&name));
             let opened = self.open_one(path, known.is_some(), &first.log_dir, first_gate);
-            Attempt { name, known, opened }
-        });
-        let (further, closed) = without_copies(attempts.collect())?;
+            let found = opened.as_ref().ok().map(|directory| directory.id);
+            listed.push(Listed { path, known, found });
+            match opened {
+                Ok(directory) => further.push(directory),
+                Err(Unopened::Refused(error)) => return Err(error),
+                Err(Unopened::Offline(why)) => {
+                    tracing::error!(
+                        "the log directory {name} cannot be used, and its replicas are offline until a start finds it again: {why}"
+                    );
+                    closed.push(ClosedDirectory { name, id: known });
+                }
+            }
+        }
+        refuse_copies(&listed)?;
         if let Some(notes) = &mut notes {
             let opened =
                 further.iter().map(|directory| notes.opened(directory.id, &directory.name));
@@ -129,43 +141,6 @@ impl Opener<'_> {
         let name = path.display().to_string();
         Ok(Directory::new(identity.directory_id, name, log_dir, (Arc::new(flusher), gate)))
     }
-}
-
-/// What was found at a configured path.
-struct Attempt {
-    name: String,
-    /// The directory that was open there last.
-    known: Option<Uuid>,
-    opened: Result<Directory, Unopened>,
-}
-
-/// The directories that are used, and those that are not. Of a directory and a snapshot of it, the one at the path that was in use has the
-/// newer records, also while it cannot be opened.
-fn without_copies(
-    mut attempts: Vec<Attempt>,
-) -> Result<(Vec<Directory>, Vec<ClosedDirectory>), StartError> {
-    attempts.sort_by_key(|at| at.opened.as_ref().is_ok_and(|found| at.known != Some(found.id)));
-    let (mut open, mut closed) = (Vec::<Directory>::new(), Vec::<ClosedDirectory>::new());
-    for Attempt { name, known, opened } in attempts {
-        let why = match opened {
-            Ok(directory) => {
-                let others = open.iter().map(|other| (Some(other.id), &other.name));
-                let mut others = others.chain(closed.iter().map(|other| (other.id, &other.name)));
-                let Some((_, original)) = others.find(|(id, _)| *id == Some(directory.id)) else {
-                    open.push(directory);
-                    continue;
-                };
-                format!("it is a copy of {original}: take one of the two out of log.dirs")
-            }
-            Err(Unopened::Refused(error)) => return Err(error),
-            Err(Unopened::Offline(why)) => why,
-        };
-        tracing::error!(
-            "the log directory {name} cannot be used, and its replicas are offline until a start finds it again: {why}"
-        );
-        closed.push(ClosedDirectory { name, id: known });
-    }
-    Ok((open, closed))
 }
 
 /// Whether there is something in a directory that never was a log directory: folders in it may have names as partitions have.

@@ -5,6 +5,7 @@
 //! its logs are opened, and once that has unfenced it, clients are served; until then their requests wait. `/livez` answers
 //! from the first moment, `/readyz` says what is still to be done.
 
+mod copies;
 mod directories;
 mod error;
 mod folder;

@@ -166,22 +166,18 @@ async fn a_snapshot_of_a_directory_does_not_take_its_place() {
         std::fs::hard_link(original.join(file), snapshot.join(file)).unwrap();
     }
     let dirs = [&first, &snapshot, &original].map(|path| path.display().to_string());
-    let offline_after_start = async || {
+    let is_refused = async || {
         let config = wire::config(&first).with("log.dirs", &dirs.join(","));
-        let broker = Broker::start(config).await.unwrap();
-        let described = describe(&mut Conn::to(broker.addr()).await).await;
-        broker.shutdown().await.unwrap();
-        let offline = described.iter().filter(|directory| directory.error_code != 0);
-        let mut names: Vec<_> = offline.map(|directory| directory.log_dir.to_string()).collect();
-        names.sort();
-        names
+        let error = Broker::start(config).await.expect_err("it starts").to_string();
+        assert!(error.starts_with(&format!("{} has the id of", dirs[1])), "{error}");
     };
-    assert_eq!(offline_after_start().await, [&*dirs[1]]);
+    is_refused().await;
     let away = root.path().join("unmounted");
     std::fs::rename(&original, &away).unwrap();
-    assert_eq!(offline_after_start().await, [&*dirs[2], &*dirs[1]]);
-    std::fs::rename(&away, &original).unwrap();
-    assert_eq!(offline_after_start().await, [&*dirs[1]]);
+    is_refused().await;
+    std::fs::create_dir(&original).unwrap();
+    is_refused().await;
+    is_refused().await;
 }
 
 fn move_to(path: &str, partition: i32) -> AlterReplicaLogDirsRequest {

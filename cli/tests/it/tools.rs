@@ -149,7 +149,7 @@ fn files_are_appended_and_read() {
 fn help_and_completions() {
     for command in [
         "up", "broker", "connect", "streams", "operator", "topic", "produce", "consume", "group",
-        "app", "file",
+        "app", "file", "registry",
     ] {
         let help = succeed(&[command, "--help"], "");
         assert!(help.contains("Usage: vltava") && help.contains("Examples:"), "{command}: {help}");

@@ -66,6 +66,8 @@ pub(super) struct Standing {
     pub(super) again: Option<(Vec<SinkRecord>, SinkOffsets)>,
     /// Whether the consumer is held back, by a pause or by `again`.
     pub(super) held: bool,
+    /// Why the task did not take the records of `again`.
+    refusal: String,
     due: Instant,
     topics: HashSet<Str>,
     chain: Chain,
@@ -102,6 +104,7 @@ impl SinkRun {
                     put: SinkOffsets::new(),
                     committed: SinkOffsets::new(),
                     again: None,
+                    refusal: String::new(),
                     held: false,
                     due: Instant::now() + self.flush_interval,
                     topics: HashSet::new(),
@@ -111,6 +114,14 @@ impl SinkRun {
                 let result = self.work(&mut standing).await;
                 let ended = match result {
                     Ok(()) => self.give_up_partitions(&mut standing, true).await,
+                    // The task starts again by itself, and would write once more what is not committed.
+                    Err(error) if error.is_retriable() => {
+                        if let Err(error) = self.give_up_partitions(&mut standing, true).await {
+                            let error = Hidden::of_task().in_error(error);
+                            tracing::warn!(task = %self.errors.id, %error, "the offsets are not committed");
+                        }
+                        Err(error)
+                    }
                     Err(error) => Err(error),
                 };
                 standing.consumer.close().await;
@@ -207,12 +218,7 @@ impl SinkRun {
                     self.put(at, records, next).await?;
                 }
             }
-            let waits = at.open.is_empty();
-            let note = waits.then(|| match self.topics.as_slice() {
-                [] => "waits for a topic that matches topics.regex".to_owned(),
-                topics => format!("waits for partitions of {}", topics.join(", ")),
-            });
-            self.reporter.note(note).await;
+            self.reporter.note(self.note(at)).await;
             if Instant::now() >= at.due {
                 self.commit(at).await?;
                 at.due = Instant::now() + self.flush_interval;
@@ -256,6 +262,17 @@ impl SinkRun {
         self.put(at, converted, next).await
     }
 
+    /// What the status says of a task that runs and writes nothing.
+    fn note(&self, at: &Standing) -> Option<String> {
+        if at.again.is_some() {
+            return Some(format!("{}; trying again", at.refusal));
+        }
+        at.open.is_empty().then(|| match self.topics.as_slice() {
+            [] => "waits for a topic that matches topics.regex".to_owned(),
+            topics => format!("waits for partitions of {}", topics.join(", ")),
+        })
+    }
+
     async fn put(
         &mut self,
         at: &mut Standing,
@@ -271,7 +288,7 @@ impl SinkRun {
             Err(error) if error.is_retriable() => {
                 let error = Hidden::of_task().in_error(error);
                 tracing::warn!(task = %self.errors.id, %error, "records were not taken; putting them again");
-                at.again = Some((records, next));
+                (at.again, at.refusal) = (Some((records, next)), error.to_string());
                 Ok(())
             }
             Err(error) => Err(error),

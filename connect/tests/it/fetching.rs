@@ -66,3 +66,25 @@ async fn no_record_is_skipped_while_the_registry_is_away() {
     platform.until_lines("out", &["a", "b"]).await;
     platform.stop_worker().await;
 }
+
+/// Otherwise each of the restarts would write it again.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sink_commits_what_it_has_written_before_it_starts_again() {
+    let mut platform = Platform::without_worker().await;
+    let (mut worker, registry) = (platform.worker_config(), Registry::default());
+    worker.plugins.add([Plugin::Converter("Registry", Arc::new(registry.clone()))]);
+    worker.properties.insert("offset.flush.interval.ms".into(), "3600000".into());
+    platform.start_worker_with(worker).await;
+    registry.is_up.store(true, Ordering::Relaxed);
+    platform.produce("t", &[Some("a")]).await;
+    let config = json!({ "connector.class": "FileStreamSink", "file": "out", "topics": "t", "key.converter": "Registry" });
+    platform.create("out", config).await;
+    platform.until_lines("out", &["a"]).await;
+
+    registry.is_up.store(false, Ordering::Relaxed);
+    platform.produce("t", &[Some("b")]).await;
+    platform.until_state("out", Some(0), "FAILED").await;
+    let (_, offsets) = platform.get("/connectors/out/offsets").await;
+    assert_eq!(offsets["offsets"][0]["offset"]["kafka_offset"], 1, "{offsets}");
+    platform.stop_worker().await;
+}

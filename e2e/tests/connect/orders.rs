@@ -1,7 +1,5 @@
 //! A table becomes a topic in Avro, and that a table in another database.
 
-use std::time::Duration;
-
 use anyhow::{Context, Result, ensure};
 use e2e::{vltava, wait};
 use serde_json::{Value, json};
@@ -21,14 +19,14 @@ fn source(database: &Postgres, registry: &str) -> Value {
     json!({
         "connector.class": "io.confluent.connect.jdbc.JdbcSourceConnector",
         "connection.url": database.url("shop"),
-        "table.whitelist": "orders", "mode": "incrementing", "topic.prefix": "shop-",
-        "poll.interval.ms": "200",
+        "mode": "incrementing", "topic.prefix": "shop-",
+        "poll.interval.ms": "200", "table.poll.interval.ms": "200",
         "topic.creation.default.partitions": "3", "topic.creation.default.replication.factor": "1",
         "transforms": "withoutCard",
         "transforms.withoutCard.type": "org.apache.kafka.connect.transforms.ReplaceField$Value",
         "transforms.withoutCard.exclude": "card",
         "value.converter": "io.confluent.connect.avro.AvroConverter",
-        "value.converter.schema.registry.url": registry,
+        "value.converter.schema.registry.url": registry, "value.converter.max.retries": "0",
         "errors.tolerance": "all",
     })
 }
@@ -51,7 +49,6 @@ fn sink(database: &Postgres, registry: &str) -> Value {
 fn every_row_arrives_while_each_process_is_killed_and_the_table_changes() -> Result<()> {
     let database = Postgres::start()?;
     database.run("postgres", "CREATE DATABASE shop; CREATE DATABASE reports;")?;
-    database.run("shop", ORDERS)?;
     database.run("reports", REPORTS)?;
     let in_shop = |sql: &str| database.run("shop", sql).map(drop);
     let insert = || {
@@ -63,22 +60,24 @@ fn every_row_arrives_while_each_process_is_killed_and_the_table_changes() -> Res
     let registry = format!("http://{}", platform.address(Part::Registry));
     platform.put_connector("orders-in", &source(&database, &registry))?;
     platform.put_connector("orders-out", &sink(&database, &registry))?;
-    insert()?;
-    until_equal(&platform, &database, "id, item, price")?;
+    until_source_says(&platform, "waits for a table")?;
+    in_shop(ORDERS)?;
 
     for part in [Part::Worker, Part::Broker] {
         insert()?;
-        platform.without(part, insert)?;
+        until_equal(&platform, &database, "id, item, price")?;
+        insert()?;
+        platform.without(part, |_| insert())?;
     }
+    until_equal(&platform, &database, "id, item, price")?;
     // The new schema cannot be registered for a while. That is no fault of the rows, so none may be given up for it.
-    platform.without(Part::Registry, || {
+    platform.without(Part::Registry, |platform| {
         in_shop("ALTER TABLE orders ADD COLUMN note text")?;
         in_shop(
             "INSERT INTO orders (item, price, note) VALUES ('bad', -1, NULL), ('new', 1, 'gift')",
         )?;
         insert()?;
-        std::thread::sleep(Duration::from_secs(3));
-        Ok(())
+        until_source_says(platform, "trying again: ")
     })?;
     until_equal(&platform, &database, "id, item, price, note")?;
 
@@ -91,6 +90,14 @@ fn every_row_arrives_while_each_process_is_killed_and_the_table_changes() -> Res
     let refused = e2e::process::run(&mut consume, "")?;
     ensure!(refused.contains("626164"), "the item is not 'bad': {refused}");
     Ok(())
+}
+
+fn until_source_says(platform: &Platform, text: &str) -> Result<()> {
+    wait::until(text, DEADLINE, || {
+        let status = platform.get(Part::Worker, "/connectors/orders-in/status")?.to_string();
+        ensure!(status.contains(text), "{status}");
+        Ok(())
+    })
 }
 
 /// Waits until the other table has all rows that it takes, and no others.

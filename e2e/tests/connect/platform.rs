@@ -56,9 +56,13 @@ impl Platform {
     }
 
     /// Kills a process, does something while it is away, and starts it again.
-    pub(crate) fn without(&mut self, part: Part, action: impl Fn() -> Result<()>) -> Result<()> {
+    pub(crate) fn without(
+        &mut self,
+        part: Part,
+        action: impl Fn(&Self) -> Result<()>,
+    ) -> Result<()> {
         self.servers.remove(part as usize).kill()?;
-        action()?;
+        action(self)?;
         self.servers.insert(part as usize, self.start_part(part)?);
         Ok(())
     }

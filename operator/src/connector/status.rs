@@ -15,6 +15,8 @@ use crate::verdict::Verdict;
 const MIN_SECRET_CHARS: usize = 3;
 /// Longest trace in the status, in characters.
 const MAX_TRACE_CHARS: usize = 400;
+/// How a worker begins the trace of a failure after which it starts the connector or task again.
+const TRYING_AGAIN: &str = "trying again: ";
 /// Most tasks that the status lists.
 const MAX_TASKS: usize = 100;
 
@@ -27,7 +29,14 @@ pub(crate) fn status(wanted: &Wanted, live: &Live) -> (Verdict, ConnectorStatus)
 
 fn verdict(wanted: &Wanted, info: &ConnectorInfo) -> Verdict {
     if let Some(text) = failure(info, &wanted.config) {
-        return Verdict::stalled(Reason::ConnectorFailed, text);
+        let tasks = info.tasks.iter().map(|task| (&task.state, &task.trace));
+        let mut all = tasks.chain([(&info.connector.state, &info.connector.trace)]);
+        let is_final =
+            |trace: &Option<String>| !trace.as_ref().is_some_and(|t| t.starts_with(TRYING_AGAIN));
+        return match all.any(|(state, trace)| state == "FAILED" && is_final(trace)) {
+            true => Verdict::stalled(Reason::ConnectorFailed, text),
+            false => starting(&text),
+        };
     }
     let running = info.tasks.iter().filter(|t| t.state == "RUNNING").count();
     let state = info.connector.state.as_str();
@@ -145,6 +154,16 @@ mod tests {
             serde_json::json!({"connector": {"state": "RUNNING"}, "tasks": []}),
         );
         assert_eq!(verdict.reason(), Reason::ConnectorStarting);
+    }
+
+    #[test]
+    fn a_task_that_its_worker_starts_again_does_not_stall() {
+        let (verdict, _) = look(
+            ConnectorState::Running,
+            serde_json::json!({"connector": {"state": "RUNNING"}, "tasks": [
+                {"id": 0, "state": "FAILED", "trace": "trying again: no database"}]}),
+        );
+        assert_eq!(verdict, starting("task 0 failed: trying again: no database"));
     }
 
     #[test]

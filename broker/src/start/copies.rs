@@ -1,0 +1,72 @@
+//! A snapshot of a log directory has the id of its original, and older records. It must not take the original's place, also not while that
+//! is not mounted. Only a person knows which is which, so the broker does not start.
+
+use std::path::Path;
+
+use protocol::Uuid;
+
+use super::StartError;
+
+/// A path of `log.dirs`.
+pub(super) struct Listed<'a> {
+    pub(super) path: &'a Path,
+    /// The directory that was open there last.
+    pub(super) known: Option<Uuid>,
+    /// The one that is there now, if it could be opened.
+    pub(super) found: Option<Uuid>,
+}
+
+/// A directory may turn up at another path only when its old one is not listed any more, or has swapped with it.
+pub(super) fn refuse_copies(listed: &[Listed<'_>]) -> Result<(), StartError> {
+    let was_in_use = |id: Uuid| listed.iter().any(|any| any.known == Some(id));
+    for moved in listed.iter().filter(|at| at.found.is_some() && at.found != at.known) {
+        let claims_it = |other: &&Listed<'_>| {
+            let has_swapped = other.found.is_some_and(was_in_use);
+            other.found == moved.found || (other.known == moved.found && !has_swapped)
+        };
+        if let Some(other) = listed.iter().filter(|other| other.path != moved.path).find(claims_it)
+        {
+            let (moved, other) = (moved.path.display(), other.path.display());
+            return Err(StartError::Failed(format!(
+                "{moved} has the id of the log directory {other}. If it is a snapshot or a copy, take it out of log.dirs: it lacks the \
+                 newer records. If the disk itself has moved there, take {other} out"
+            )));
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Of each path the id that it had and the one that it has; 0 for none.
+    fn starts(ids: &[(u8, u8)]) -> bool {
+        let id = |id: u8| (id > 0).then_some(Uuid([id; 16]));
+        let listed = ["/b", "/c"].iter().zip(ids).map(|(path, (known, found))| Listed {
+            path: Path::new(path),
+            known: id(*known),
+            found: id(*found),
+        });
+        refuse_copies(&listed.collect::<Vec<_>>()).is_ok()
+    }
+
+    #[test]
+    fn a_snapshot_is_refused_whatever_has_become_of_its_original() {
+        let (is_there, is_away, is_empty, has_moved) = ((1, 1), (1, 0), (1, 9), (0, 1));
+        for original in [is_there, is_away, is_empty, has_moved] {
+            for snapshot in [(0, 1), (2, 1)] {
+                assert!(!starts(&[original, snapshot]), "{original:?} {snapshot:?}");
+                assert!(!starts(&[snapshot, original]), "{snapshot:?} {original:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn disks_may_be_added_replaced_moved_and_swapped() {
+        assert!(starts(&[(1, 1), (0, 2)]));
+        assert!(starts(&[(1, 9), (2, 0)]));
+        assert!(starts(&[(0, 1)]));
+        assert!(starts(&[(1, 2), (2, 1)]));
+    }
+}
