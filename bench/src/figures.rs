@@ -74,13 +74,16 @@ impl Figures {
     }
 }
 
-/// `median unit (min–max)` of the figures times `factor`.
+/// `median unit (min–max)` of the figures times `factor`; a single one has no range.
 pub(crate) fn figure(figures: &[f64], factor: f64, digits: usize, unit: &str) -> String {
     spread(figures).map_or_else(
         || "–".to_owned(),
         |s| {
             let [median, min, max] = [s.median, s.min, s.max].map(|figure| figure * factor);
-            format!("{median:.digits$}{unit} ({min:.digits$}–{max:.digits$})")
+            match figures {
+                [_] => format!("{median:.digits$}{unit}"),
+                _ => format!("{median:.digits$}{unit} ({min:.digits$}–{max:.digits$})"),
+            }
         },
     )
 }
@@ -95,7 +98,7 @@ mod tests {
         figures.add("1 × 10 partitions: created", 1e3, 0, " ms", 0, 0.5);
         figures.failed("1 × 10 partitions", "Apache Kafka", &anyhow::anyhow!("no descriptors"));
         let table = figures.table("many partitions");
-        assert!(table.contains("| 500 ms (500–500) | – | – |"), "{table}");
+        assert!(table.contains("| 500 ms | – | – |"), "{table}");
         let said = "Apache Kafka did not get through 1 × 10 partitions: no descriptors.";
         assert!(table.ends_with(&format!("\n\n{said}\n")), "{table}");
     }
