@@ -41,6 +41,10 @@ impl World {
 
     /// Says which replicas of this broker nobody may count on. The metadata shows what became of it; what is refused is said again.
     pub(super) fn withdraw(&mut self, machine: usize) {
+        // Its reads fail because it is dead, though the simulation ends it only at its next write.
+        if self.machines[machine].disk.has_stopped() {
+            return;
+        }
         let Some(process) = self.process(machine).filter(|process| !process.withdrawing) else {
             return;
         };

@@ -61,6 +61,12 @@ impl SimDisk {
         self.state.lock().stop.is_some()
     }
 
+    /// Whether that moment has come: all calls fail.
+    pub fn has_stopped(&self) -> bool {
+        let state = self.state.lock();
+        state.stop.is_some_and(|(calls, _)| state.calls > calls)
+    }
+
     /// Whether it is the machine that stops.
     pub fn loses_power(&self) -> bool {
         self.state.lock().stop.is_some_and(|(_, stop)| stop == Stop::Machine)

@@ -73,6 +73,11 @@ fn a_producer_goes_on_whose_sequence_has_gone_back() {
 }
 
 #[test]
+fn a_machine_that_has_stopped_within_a_read_withdraws_no_replica() {
+    run(Scenario::Everything, 1_226_000_458, None, false).unwrap();
+}
+
+#[test]
 fn a_seed_gives_the_same_run_again() {
     for scenario in
         [Scenario::Everything, Scenario::Disks, Scenario::Topics, Scenario::Transactions]
