@@ -12,6 +12,8 @@ pub(super) struct Listed<'a> {
     pub(super) path: &'a Path,
     /// The directory that was open there last.
     pub(super) known: Option<Uuid>,
+    /// Those that were there before it, and that replicas wait for.
+    pub(super) replaced: Vec<Uuid>,
     /// The one that is there now, if it could be opened.
     pub(super) found: Option<Uuid>,
 }
@@ -22,7 +24,8 @@ pub(super) fn refuse_copies(listed: &[Listed<'_>]) -> Result<(), StartError> {
     for moved in listed.iter().filter(|at| at.found.is_some() && at.found != at.known) {
         let claims_it = |other: &&Listed<'_>| {
             let has_swapped = other.found.is_some_and(was_in_use);
-            other.found == moved.found || (other.known == moved.found && !has_swapped)
+            let was_there = moved.found.is_some_and(|id| other.replaced.contains(&id));
+            other.found == moved.found || was_there || (other.known == moved.found && !has_swapped)
         };
         if let Some(other) = listed.iter().filter(|other| other.path != moved.path).find(claims_it)
         {
@@ -46,6 +49,7 @@ mod tests {
         let listed = ["/b", "/c"].iter().zip(ids).map(|(path, (known, found))| Listed {
             path: Path::new(path),
             known: id(*known),
+            replaced: Vec::new(),
             found: id(*found),
         });
         refuse_copies(&listed.collect::<Vec<_>>()).is_ok()

@@ -77,7 +77,8 @@ impl Opener<'_> {
             let known = notes.as_ref().and_then(|notes| notes.id_of(&name));
             let opened = self.open_one(path, known.is_some(), &first.log_dir, first_gate);
             let found = opened.as_ref().ok().map(|directory| directory.id);
-            listed.push(Listed { path, known, found });
+            let replaced = notes.as_ref().map(|notes| notes.replaced_at(&name)).unwrap_or_default();
+            listed.push(Listed { path, known, replaced, found });
             match opened {
                 Ok(directory) => further.push(directory),
                 Err(Unopened::Refused(error)) => return Err(error),

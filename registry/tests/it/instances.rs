@@ -28,7 +28,8 @@ async fn a_follower_forwards_and_each_reads_at_once_what_the_other_registered() 
     assert_eq!(follower.send("POST /subjects/s1/versions", incompatible).await.0, 409);
 
     first.shutdown().await;
-    assert_eq!(follower.register(21).await, 21);
+    // It may forward the request just before it learns that it leads.
+    assert_eq!(follower.register_until_answered(21).await, 21);
     follower.until_metric("leader 1").await;
 }
 

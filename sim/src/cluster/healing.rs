@@ -66,7 +66,8 @@ impl World {
             let serves = of.process.as_ref().zip(known).is_some_and(|(process, broker)| {
                 process.stopping.is_none() && process.broker_epoch == broker.epoch && !broker.fenced
             });
-            serves && !of.disk.stops()
+            // One that is paused sends its next heartbeat only when the pause was to end, and may be fenced before.
+            serves && !of.disk.stops() && of.paused_until <= self.now()
         })
     }
 

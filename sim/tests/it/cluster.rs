@@ -78,6 +78,11 @@ fn a_machine_that_has_stopped_within_a_read_withdraws_no_replica() {
 }
 
 #[test]
+fn nobody_is_lost_for_good_while_another_machine_is_paused() {
+    run(Scenario::Transactions, 1_227_001_183, None, false).unwrap();
+}
+
+#[test]
 fn a_seed_gives_the_same_run_again() {
     for scenario in
         [Scenario::Everything, Scenario::Disks, Scenario::Topics, Scenario::Transactions]

@@ -44,6 +44,8 @@ pub(crate) struct Notes {
     path: PathBuf,
     /// Further directories that were ever open here, and where.
     directories: BTreeMap<Uuid, String>,
+    /// Those whose path another one has taken. They count for as long as a replica waits for them.
+    replaced: BTreeMap<Uuid, String>,
     /// Replicas whose logs are in further directories.
     pub(super) replicas: BTreeMap<Key, Uuid>,
 }
@@ -70,6 +72,7 @@ impl Notes {
             disk: Arc::clone(disk),
             path: dir.join(FILE_NAME),
             directories: BTreeMap::new(),
+            replaced: BTreeMap::new(),
             replicas: BTreeMap::new(),
         }
     }
@@ -79,9 +82,20 @@ impl Notes {
         self.directories.iter().find(|(_, known)| *known == path).map(|(id, _)| *id)
     }
 
+    /// The directories that were at this path before that one, and that replicas wait for.
+    pub(crate) fn replaced_at(&self, path: &str) -> Vec<Uuid> {
+        self.awaited().filter(|(_, at)| *at == path).map(|(id, _)| *id).collect()
+    }
+
+    fn awaited(&self) -> impl Iterator<Item = (&Uuid, &String)> {
+        self.replaced.iter().filter(|(id, _)| self.replicas.values().any(|place| place == *id))
+    }
+
     /// A directory is open at this path. Returns whether that is to be written.
     pub(crate) fn opened(&mut self, id: Uuid, path: &str) -> bool {
-        self.directories.retain(|known, at| at != path || *known == id);
+        self.replaced
+            .extend(self.directories.extract_if(.., |known, at| at == path && *known != id));
+        self.replaced.remove(&id);
         self.directories.insert(id, path.to_owned()).as_deref() != Some(path)
     }
 
@@ -93,6 +107,9 @@ impl Notes {
         let mut text = format!("{VERSION}\n");
         for (id, path) in &self.directories {
             let _ = writeln!(text, "directory {id} {path}");
+        }
+        for (id, path) in self.awaited() {
+            let _ = writeln!(text, "replaced {id} {path}");
         }
         for ((topic, partition), id) in &self.replicas {
             let _ = writeln!(text, "replica {topic} {partition} {id}");
@@ -125,6 +142,10 @@ impl Notes {
             "directory" => {
                 let (id, path) = rest.split_once(' ')?;
                 self.directories.insert(id.parse().ok()?, path.to_owned());
+            }
+            "replaced" => {
+                let (id, path) = rest.split_once(' ')?;
+                self.replaced.insert(id.parse().ok()?, path.to_owned());
             }
             "replica" => {
                 let mut words = rest.split(' ');
