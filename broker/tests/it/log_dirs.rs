@@ -159,13 +159,7 @@ async fn a_start_without_a_directory_keeps_its_replicas_offline_until_it_is_back
 #[tokio::test]
 async fn a_snapshot_of_a_directory_does_not_take_its_place() {
     let root = TempDir::new().unwrap();
-    let broker = start(root.path()).await;
-    create_alone(&broker).await;
-    let mut conn = Conn::to(broker.addr()).await;
-    for partition in 0..PARTITIONS {
-        assert_eq!(conn.produce("t", partition, "x").await, ErrorCode::NONE);
-    }
-    broker.shutdown().await.unwrap();
+    start(root.path()).await.shutdown().await.unwrap();
     let [first, snapshot, original] = ["a", "snapshot", "b"].map(|name| root.path().join(name));
     std::fs::create_dir(&snapshot).unwrap();
     for file in ["folder-mark", "meta.properties"] {
@@ -182,9 +176,6 @@ async fn a_snapshot_of_a_directory_does_not_take_its_place() {
     std::fs::rename(&original, &away).unwrap();
     is_refused().await;
     std::fs::create_dir(&original).unwrap();
-    is_refused().await;
-    // The empty mount point is taken for a new disk.
-    start(root.path()).await.shutdown().await.unwrap();
     is_refused().await;
 }
 

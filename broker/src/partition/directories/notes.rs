@@ -162,6 +162,25 @@ impl Notes {
 mod tests {
     use super::*;
 
+    /// Afterwards the replica has withdrawn, and no older copy of its log counts.
+    #[test]
+    fn a_replaced_directory_is_remembered_until_its_replicas_have_other_places() {
+        let (dir, old, new) = (tempfile::tempdir().unwrap(), Uuid([1; 16]), Uuid([2; 16]));
+        let disk: Arc<dyn Disk> = Arc::new(storage::OsDisk);
+        let after_restart = |notes: &Notes| {
+            notes.write().unwrap();
+            Notes::read(&disk, dir.path()).unwrap().unwrap()
+        };
+        let mut notes = Notes::new(&disk, dir.path());
+        notes.opened(old, "/b");
+        notes.replicas.insert((Uuid([7; 16]), 0), old);
+        notes.opened(new, "/b");
+        let mut notes = after_restart(&notes);
+        assert_eq!((notes.id_of("/b"), notes.replaced_at("/b")), (Some(new), vec![old]));
+        notes.replicas.insert((Uuid([7; 16]), 0), new);
+        assert_eq!(after_restart(&notes).replaced_at("/b"), []);
+    }
+
     #[test]
     fn a_missing_descriptor_is_transient_only_before_the_rename() {
         let disk: Arc<dyn Disk> = Arc::new(storage::OsDisk);
