@@ -69,6 +69,16 @@ impl World {
         self.send(machine, to, Message::Transaction(Box::new(answer)));
     }
 
+    /// As in the broker's API, no partition is added that the coordinator's metadata lacks: it would take that one for deleted, and
+    /// send it no marker.
+    fn knows_partitions(&mut self, machine: usize, ask: &Ask) -> Result<(), ErrorCode> {
+        let (Ask::Add { partitions, .. }, Some(process)) = (ask, self.process(machine)) else {
+            return Ok(());
+        };
+        let known = partitions.iter().all(|of| process.applied.partition(&of.0, of.1).is_some());
+        known.then_some(()).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+    }
+
     /// A question for the coordinator of a transactional id.
     fn coordinate(&mut self, machine: usize, who: (usize, u64), key: Key, name: &Str, ask: Ask) {
         let refused = match &ask {
@@ -76,7 +86,8 @@ impl World {
             Ask::Add { .. } | Ask::Verify { .. } => |error| Answer::Added(Err(error)),
             Ask::End { .. } => |error| Answer::Ended(Err(error)),
         };
-        let served = self.leads_transactions(machine, &key).and_then(|()| {
+        let leads = self.leads_transactions(machine, &key);
+        let served = leads.and_then(|()| self.knows_partitions(machine, &ask)).and_then(|()| {
             self.with_transactions(machine, key, |of, now| match ask {
                 Ask::Initialize { expected, timeout_ms } => {
                     let ask = Initialize { expected, timeout_ms: Some(timeout_ms) };

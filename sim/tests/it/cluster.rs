@@ -83,6 +83,11 @@ fn nobody_is_lost_for_good_while_another_machine_is_paused() {
 }
 
 #[test]
+fn a_coordinator_whose_metadata_lags_leaves_no_transaction_open() {
+    run(Scenario::Partitions, 1_227_000_081, None, false).unwrap();
+}
+
+#[test]
 fn a_seed_gives_the_same_run_again() {
     for scenario in
         [Scenario::Everything, Scenario::Disks, Scenario::Topics, Scenario::Transactions]
