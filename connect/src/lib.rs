@@ -41,9 +41,12 @@ mod providers;
 pub mod rest;
 pub mod runtime;
 mod start;
+mod task_id;
 mod transforms;
 pub mod worker;
 
 pub use connect_api as api;
+// The item of the channel that tasks report to. All that `runtime` knows of it is `From<TaskEvent>`.
+use herder::executor::Message;
 pub use herder::{Herder, HerderError, Idle};
 pub use worker::{StartError, Worker, WorkerConfig, WorkerHandle};

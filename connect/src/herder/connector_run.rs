@@ -3,7 +3,6 @@
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
-use std::time::Duration;
 
 use tokio::sync::{Notify, mpsc};
 use tokio_util::sync::CancellationToken;
@@ -16,12 +15,11 @@ use crate::config::Config;
 use crate::config::connector::{CONNECTOR_CLASS, TASKS_MAX};
 use crate::plugins::{AnyConnector, Plugins};
 use crate::providers::Resolved;
+pub use crate::runtime::failure::panic_message;
+use crate::runtime::failure::{overdue, restart_later, trace};
 
 /// The key under which Kafka keeps the task's class in its configuration.
 const TASK_CLASS: &str = "task.class";
-
-/// How long a connector or task that failed with an error that may pass is left alone.
-const RESTART_DELAY: Duration = Duration::from_secs(5);
 
 /// A running connector, for the executor.
 #[derive(Debug)]
@@ -60,7 +58,11 @@ pub fn run_connector(
                     let name = name.clone();
                     let again =
                         ConfigRecord::Restart { name, include_tasks: false, only_failed: true };
-                    restart_later(&run.events, Event::Config(again), CancellationToken::new());
+                    restart_later(
+                        &run.events,
+                        Message::Event(Event::Config(again)),
+                        CancellationToken::new(),
+                    );
                 }
                 Event::ConnectorFailed { name, epoch, trace: trace(&error) }
             }
@@ -68,35 +70,6 @@ pub fn run_connector(
         run.report(event).await;
     });
     handle
-}
-
-/// Ends when what is to stop has had its time for that.
-pub(crate) async fn overdue(stop: &CancellationToken, graceful: Duration) {
-    stop.cancelled().await;
-    tokio::time::sleep(graceful).await;
-}
-
-/// What the status shows of the error that a connector or task has ended with.
-pub(crate) fn trace(error: &ConnectError) -> String {
-    let prefix = if error.is_retriable() { super::TRYING_AGAIN } else { "" };
-    format!("{prefix}{error}")
-}
-
-/// Has something that failed started again, such as a connector whose database is not up yet. Cancelling `timer` calls that off;
-/// it is cancelled, too, when the time is over.
-pub(crate) fn restart_later(
-    events: &mpsc::Sender<Message>,
-    restart: Event,
-    timer: CancellationToken,
-) {
-    let events = events.clone();
-    tokio::spawn(async move {
-        if timer.run_until_cancelled(tokio::time::sleep(RESTART_DELAY)).await.is_some() {
-            timer.cancel();
-            // The worker may be gone.
-            let _ = events.send(Message::Event(restart)).await;
-        }
-    });
 }
 
 /// One run of a connector.
@@ -235,15 +208,6 @@ async fn guarded<T: Send + 'static>(
     result.unwrap_or_else(|| Err(ConnectError::retriable("the worker cannot start a thread")))
 }
 
-/// What a panic said.
-pub fn panic_message(panic: &(dyn std::any::Any + Send)) -> &str {
-    panic
-        .downcast_ref::<&str>()
-        .copied()
-        .or_else(|| panic.downcast_ref::<String>().map(String::as_str))
-        .unwrap_or("no message")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -257,16 +221,6 @@ mod tests {
         let error = on_thread(connector(), |_| -> Result<(), ConnectError> { panic!("oh no") });
         let error = error.await.unwrap_err().to_string();
         assert_eq!(error, "the connector panicked: oh no");
-    }
-
-    #[tokio::test]
-    async fn a_restart_that_is_called_off_does_not_come() {
-        let (events, mut sent) = mpsc::channel(1);
-        let timer = CancellationToken::new();
-        restart_later(&events, Event::Closing, timer.clone());
-        timer.cancel();
-        drop(events);
-        assert!(sent.recv().await.is_none());
     }
 
     #[test]

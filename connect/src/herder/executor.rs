@@ -1,12 +1,11 @@
 //! Carries out what the herder's state machine commands. It decides nothing.
 
 use std::collections::HashMap;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use client::{Client, Producer, ProducerRecord};
+use client::{Producer, ProducerRecord};
 use parking_lot::Mutex;
 use protocol::Str;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -18,10 +17,9 @@ use super::machine::{Command, Epoch, Event, Machine};
 use super::names::TaskId;
 use super::outbox::Outbox;
 use super::status_record::StatusRecord;
-use crate::config::WorkerSettings;
-use crate::kafka::{OffsetStore, TopicLog};
-use crate::plugins::Plugins;
+use crate::kafka::TopicLog;
 use crate::runtime::progress::Progress;
+pub use crate::runtime::shared::Shared;
 use crate::runtime::task::{TaskStart, supervise};
 
 /// Events that may wait for the executor; who sends more waits.
@@ -36,18 +34,6 @@ pub enum Message {
     Event(Event),
     /// Answered once everything that was sent before has been handled.
     Barrier(oneshot::Sender<()>),
-}
-
-/// What connectors and tasks of a worker share.
-#[derive(Debug)]
-pub struct Shared {
-    pub client: Client,
-    /// Writes the internal topics.
-    pub producer: Producer,
-    pub plugins: Plugins,
-    pub settings: WorkerSettings,
-    pub files_dir: PathBuf,
-    pub offsets: OffsetStore,
 }
 
 /// The running tasks' progress, for those who wait for the end.

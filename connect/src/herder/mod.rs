@@ -31,6 +31,7 @@ pub mod offsets;
 pub mod outbox;
 pub mod service;
 pub mod status_record;
+mod task_events;
 pub mod validate;
 
 pub use edits::{Put, PutMode};
@@ -42,5 +43,4 @@ pub use names::{State, TargetState, TaskId};
 pub use offsets::ConnectorOffset;
 pub use service::Herder;
 
-/// How the trace of a connector or task begins that has failed and that the worker will start again.
-pub const TRYING_AGAIN: &str = "trying again: ";
+pub use crate::runtime::failure::TRYING_AGAIN;

@@ -9,6 +9,7 @@
 use serde_json::{Value as Json, json};
 
 use super::names::{State, TaskId};
+pub use crate::runtime::event::TopicUse;
 
 /// Whose status a record holds.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,15 +34,6 @@ pub struct Status {
     pub trace: Option<String>,
     pub worker_id: String,
     pub generation: i32,
-}
-
-/// A topic that a connector reads or writes.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TopicUse {
-    pub topic: String,
-    pub connector: String,
-    pub task: u32,
-    pub discovered_ms: i64,
 }
 
 /// A record of the status topic.

@@ -1,18 +1,12 @@
 //! Checks a connector's configuration: the keys that every connector has, the connector's own, its converters and transformations.
 
-use crate::api::Connector;
-use crate::config::connector::{CONNECTOR_CLASS, sink_def, source_def};
+use crate::config::connector::{CONNECTOR_CLASS, source_def};
 use crate::config::{Config, ConfigDef, ConfigInfos, ConfigProblem, WorkerSettings};
 use crate::plugins::{AnyConnector, PluginKind, Plugins};
 use crate::runtime::converters::Converters;
+pub use crate::runtime::keys::full_def;
 use crate::runtime::{overrides, subscription};
 use crate::transforms::{self, Chain};
-
-/// All keys of a connector: those that every connector of its kind has, and its own.
-pub fn full_def(kind: PluginKind, connector: &dyn Connector) -> ConfigDef {
-    let base = if kind == PluginKind::Sink { sink_def() } else { source_def() };
-    base.extend(connector.config_def())
-}
 
 /// The definition that belongs to a configuration, when its class is known.
 pub fn def_of(plugins: &Plugins, config: &Config) -> Option<ConfigDef> {

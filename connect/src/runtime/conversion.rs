@@ -188,9 +188,9 @@ mod tests {
     use crate::api::{Schema, SchemaAndValue, Value};
     use crate::config::connector::sink_def;
     use crate::config::{ConfigDef, WorkerSettings};
-    use crate::herder::names::TaskId;
     use crate::plugins::Plugins;
     use crate::runtime::tolerance::ErrorPolicy;
+    use crate::task_id::TaskId;
 
     const LONG: &str = "org.apache.kafka.connect.converters.LongConverter";
 

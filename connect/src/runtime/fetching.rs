@@ -43,8 +43,8 @@ mod tests {
     use crate::api::SchemaAndValue;
     use crate::config::Config;
     use crate::config::connector::sink_def;
-    use crate::herder::names::TaskId;
     use crate::runtime::tolerance::ErrorPolicy;
+    use crate::task_id::TaskId;
 
     /// Needs so many things, one after the other.
     #[derive(Debug)]

@@ -2,11 +2,10 @@
 
 use tokio::sync::mpsc;
 
-use crate::herder::executor::Message;
-use crate::herder::machine::{Epoch, Event};
-use crate::herder::names::TaskId;
-use crate::herder::status_record::TopicUse;
+use super::event::{Epoch, TaskEvent, TopicUse};
+use crate::Message;
 use crate::providers::Hidden;
+use crate::task_id::TaskId;
 
 /// Reports of one run of a task.
 #[derive(Debug)]
@@ -28,14 +27,14 @@ impl Reporter {
         Reporter { id, epoch, events, topic_tracking, noted: None }
     }
 
-    async fn send(&self, event: Event) {
+    async fn send(&self, event: TaskEvent) {
         // Nobody listens any more only when the worker is gone, and then nobody needs to know.
-        let _ = self.events.send(Message::Event(event)).await;
+        let _ = self.events.send(event.into()).await;
     }
 
     /// The task has started.
     pub async fn running(&self) {
-        self.send(Event::TaskRunning { id: self.id.clone(), epoch: self.epoch }).await;
+        self.send(TaskEvent::Running { id: self.id.clone(), epoch: self.epoch }).await;
     }
 
     /// What the task waits for; sent when it changes.
@@ -43,14 +42,14 @@ impl Reporter {
         if self.noted != note {
             self.noted.clone_from(&note);
             let note = note.map(|note| Hidden::of_task().in_message(note));
-            self.send(Event::TaskNote { id: self.id.clone(), epoch: self.epoch, note }).await;
+            self.send(TaskEvent::Note { id: self.id.clone(), epoch: self.epoch, note }).await;
         }
     }
 
     /// The task uses a topic for the first time.
     pub async fn topic_used(&self, topic: &str, discovered_ms: i64) {
         if self.topic_tracking {
-            self.send(Event::TopicUsed(TopicUse {
+            self.send(TaskEvent::TopicUsed(TopicUse {
                 topic: topic.to_owned(),
                 connector: self.id.connector.clone(),
                 task: self.id.task,

@@ -11,14 +11,20 @@ use tokio_util::sync::CancellationToken;
 use super::conversion::{Classes, SinkConversion, SourceConversion};
 use super::converters::Converters;
 use super::dead_letters::DeadLetters;
+use super::event::{Epoch, TaskEvent, TaskSpec};
+use super::failure::{overdue, panic_message, restart_later, trace};
+use super::keys::full_def;
 use super::overrides;
+use super::owner::{OnlyWorker, TaskOwner, while_owned};
 use super::progress::Progress;
 use super::reporter::Reporter;
+use super::shared::Shared;
 use super::sink_task::{SinkRun, group_id};
-use super::source_task::SourceRun;
+use super::source_task::{SourceRun, wait};
 use super::subscription;
 use super::tolerance::{ErrorHandler, ErrorPolicy};
 use super::topic_creation::TopicCreation;
+use crate::Message;
 use crate::api::{
     ConnectError, ConnectorContext, SinkConnector, SourceConnector, SourceTaskContext,
 };
@@ -26,14 +32,13 @@ use crate::config::connector::{
     CONNECTOR_CLASS, DLQ_CONTEXT_HEADERS, DLQ_REPLICATION_FACTOR, DLQ_TOPIC, TOPICS,
 };
 use crate::config::{Config, ConfigProblem, Parsed};
-use crate::herder::connector_run::{overdue, panic_message, restart_later, trace};
-use crate::herder::executor::{Message, Shared};
-use crate::herder::machine::{Epoch, Event, TaskSpec};
-use crate::herder::names::TaskId;
-use crate::herder::validate::full_def;
 use crate::kafka::TopicSpec;
 use crate::plugins::AnyConnector;
+use crate::task_id::TaskId;
 use crate::transforms::Chain;
+
+/// How long a task that may not run any more waits to be stopped, so that it is not started again at once.
+const DISOWNED_DELAY: std::time::Duration = std::time::Duration::from_secs(1);
 
 /// What a task is started with.
 #[derive(Debug)]
@@ -47,12 +52,24 @@ pub struct TaskStart {
     pub events: mpsc::Sender<Message>,
 }
 
-/// Runs a task to its end. Whatever it does (fail, panic, not stop), the worker goes on.
+/// As [`supervise_for`], for a task that no other worker can run.
 pub async fn supervise(shared: Arc<Shared>, start: TaskStart) {
+    supervise_for(Arc::new(OnlyWorker), shared, start).await;
+}
+
+/// Runs a task to its end, or for as long as its owner lets it. Whatever it does (fail, panic, not stop), the worker goes on.
+pub async fn supervise_for(owner: Arc<dyn TaskOwner>, shared: Arc<Shared>, start: TaskStart) {
     let (id, epoch) = (start.id.clone(), start.epoch);
     let (stop, events) = (start.stop.clone(), start.events.clone());
     let graceful = shared.settings.graceful_timeout;
-    let mut task = tokio::spawn(run_resolved(shared, start));
+    let mut task = tokio::spawn(async move {
+        let stop = start.stop.clone();
+        let ended = while_owned(&*owner, run_resolved(shared, start)).await;
+        if ended.is_none() {
+            wait(&stop, DISOWNED_DELAY).await;
+        }
+        ended.unwrap_or(Ok(()))
+    });
     let result = tokio::select! {
         result = &mut task => result,
         () = overdue(&stop, graceful) => {
@@ -63,21 +80,21 @@ pub async fn supervise(shared: Arc<Shared>, start: TaskStart) {
     };
     let mut restart = None;
     let event = match result {
-        Ok(Ok(())) => Event::TaskStopped { id, epoch },
+        Ok(Ok(())) => TaskEvent::Stopped { id, epoch },
         Ok(Err(error)) if stop.is_cancelled() => {
             tracing::warn!(task = %id, %error, "the task failed while it was stopping");
-            Event::TaskStopped { id, epoch }
+            TaskEvent::Stopped { id, epoch }
         }
         Ok(Err(error)) => {
             tracing::error!(task = %id, %error, "the task failed");
-            restart = error.is_retriable().then(|| Event::RestartTask { id: id.clone() });
-            Event::TaskFailed { id, epoch, trace: trace(&error) }
+            restart = error.is_retriable().then(|| TaskEvent::RestartDue { id: id.clone() }.into());
+            TaskEvent::Failed { id, epoch, trace: trace(&error) }
         }
-        Err(error) if error.is_cancelled() => Event::TaskStopped { id, epoch },
-        Err(_) => Event::TaskFailed { id, epoch, trace: "the task panicked".to_owned() },
+        Err(error) if error.is_cancelled() => TaskEvent::Stopped { id, epoch },
+        Err(_) => TaskEvent::Failed { id, epoch, trace: "the task panicked".to_owned() },
     };
     // Nobody listens any more only when the worker is gone.
-    let _ = events.send(Message::Event(event)).await;
+    let _ = events.send(event.into()).await;
     // The executor keeps `stop` until it is cancelled, to call off the restart if the task is started before.
     match restart {
         Some(restart) => restart_later(&events, restart, stop),

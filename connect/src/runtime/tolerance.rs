@@ -8,8 +8,8 @@ use super::dead_letters::DeadLetters;
 use crate::api::{ConnectError, RawRecord, TopicPartition};
 use crate::config::Parsed;
 use crate::config::connector as keys;
-use crate::herder::names::TaskId;
 use crate::providers::Hidden;
+use crate::task_id::TaskId;
 
 /// Where in a task an error occurred.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

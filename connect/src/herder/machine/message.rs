@@ -7,15 +7,7 @@ use super::super::names::TaskId;
 use super::super::status_record::{StatusRecord, TopicUse};
 use crate::config::Config;
 
-/// Identifies one run of a connector or task.
-pub type Epoch = u64;
-
-/// What a task runs with.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TaskSpec {
-    pub connector: Arc<Config>,
-    pub task: Arc<Config>,
-}
+pub use crate::runtime::event::{Epoch, TaskSpec};
 
 /// What has happened.
 #[derive(Clone, Debug)]
