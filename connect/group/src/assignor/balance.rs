@@ -1,0 +1,144 @@
+//! Balances jobs of one kind within one, moves as few as that takes, and spreads each connector's tasks.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BinaryHeap};
+
+use super::Change;
+use crate::Job;
+
+/// Jobs by their connector.
+type ByConnector<'a> = BTreeMap<&'a str, Vec<&'a Job>>;
+
+/// One worker's jobs.
+#[derive(Clone, Default)]
+struct Load<'a> {
+    running: ByConnector<'a>,
+    /// What it is to start.
+    assigned: ByConnector<'a>,
+    revoked: Vec<&'a Job>,
+    /// Of `running` and `assigned`.
+    count: usize,
+}
+
+impl<'a> Load<'a> {
+    fn count_of(&self, connector: &str) -> usize {
+        let count = |jobs: &ByConnector<'a>| jobs.get(connector).map_or(0, Vec::len);
+        count(&self.running) + count(&self.assigned)
+    }
+
+    fn assign(&mut self, job: &'a Job) {
+        self.assigned.entry(job.connector()).or_default().push(job);
+        self.count += 1;
+    }
+}
+
+pub(super) struct Balance<'a> {
+    loads: Vec<Load<'a>>,
+    free: Vec<&'a Job>,
+    /// All jobs, also those that can be assigned only in the next round.
+    total: usize,
+}
+
+impl<'a> Balance<'a> {
+    pub(super) fn new(workers: usize) -> Self {
+        Balance { loads: vec![Load::default(); workers], free: Vec::new(), total: 0 }
+    }
+
+    pub(super) fn add_running(&mut self, job: &'a Job, worker: usize) {
+        if let Some(load) = self.loads.get_mut(worker) {
+            load.running.entry(job.connector()).or_default().push(job);
+            load.count += 1;
+            self.total += 1;
+        }
+    }
+
+    /// A job that runs nowhere, and was this worker's.
+    pub(super) fn add_returning(&mut self, job: &'a Job, worker: usize) {
+        if let Some(load) = self.loads.get_mut(worker) {
+            load.assign(job);
+            self.total += 1;
+        }
+    }
+
+    pub(super) fn add_free(&mut self, job: &'a Job) {
+        self.free.push(job);
+        self.total += 1;
+    }
+
+    pub(super) fn add_for_next_round(&mut self) {
+        self.total += 1;
+    }
+
+    /// How many jobs every worker gets, and how many workers get one more.
+    fn share(&self) -> (usize, usize) {
+        let workers = self.loads.len().max(1);
+        (self.total / workers, self.total % workers)
+    }
+
+    /// Takes from every worker what exceeds its share, first what it does not run yet. Returns what that revokes.
+    pub(super) fn take_excess(&mut self) -> Vec<&'a Job> {
+        let (share, larger) = self.share();
+        let mut loads: Vec<&mut Load<'a>> = self.loads.iter_mut().collect();
+        // The larger shares go to those who run the most.
+        loads.sort_by_cached_key(|load| {
+            Reverse((load.running.values().map(Vec::len).sum::<usize>(), load.count))
+        });
+        let mut larger_left = larger;
+        let mut taken = BTreeMap::new();
+        for load in loads {
+            let is_larger = load.count > share && larger_left > 0;
+            larger_left -= usize::from(is_larger);
+            let excess = load.count.saturating_sub(share + usize::from(is_larger));
+            let freed = take(&mut load.assigned, excess, &mut taken);
+            load.revoked = take(&mut load.running, excess - freed.len(), &mut taken);
+            load.count -= excess;
+            self.free.extend(freed);
+        }
+        self.loads.iter().flat_map(|load| load.revoked.iter().copied()).collect()
+    }
+
+    /// Gives each free job to the worker with room that has the fewest of its connector, and adds all to `changes`.
+    pub(super) fn finish(mut self, changes: &mut [Change]) {
+        let (share, larger) = self.share();
+        let mut above = self.loads.iter().filter(|load| load.count > share).count();
+        self.free.sort_unstable();
+        for job in self.free {
+            let limit = share + usize::from(above < larger);
+            let with_room = self.loads.iter_mut().filter(|load| load.count < limit);
+            let best = with_room.min_by_key(|load| (load.count_of(job.connector()), load.count));
+            if let Some(load) = best {
+                load.assign(job);
+                above += usize::from(load.count > share);
+            }
+        }
+        for (load, change) in self.loads.into_iter().zip(changes) {
+            change.assigned.extend(load.assigned.into_values().flatten().cloned());
+            change.revoked.extend(load.revoked.into_iter().cloned());
+        }
+    }
+}
+
+/// Takes up to `count` jobs, each of the connector with the most jobs here and the fewest `taken` from anybody.
+fn take<'a>(
+    jobs: &mut ByConnector<'a>,
+    count: usize,
+    taken: &mut BTreeMap<&'a str, usize>,
+) -> Vec<&'a Job> {
+    let priority = |here: usize, taken: usize| here.cast_signed() - taken.cast_signed();
+    let entry = |(connector, jobs): (&&'a str, &Vec<&Job>)| {
+        (priority(jobs.len(), taken.get(connector).copied().unwrap_or(0)), *connector)
+    };
+    let mut connectors: BinaryHeap<_> = jobs.iter().map(entry).collect();
+    let mut result = Vec::new();
+    while result.len() < count
+        && let Some((_, connector)) = connectors.pop()
+    {
+        let Some(here) = jobs.get_mut(connector) else { continue };
+        let Some(job) = here.pop() else { continue };
+        result.push(job);
+        let taken = taken.entry(connector).or_default();
+        *taken += 1;
+        connectors.push((priority(here.len(), *taken), connector));
+    }
+    result
+}

@@ -1,0 +1,147 @@
+//! From one generation to the next: what the member says, assigns and is assigned.
+
+use super::{Generation, Lease, Member, Phase};
+use crate::assignor::{Change, Worker};
+use crate::{Assignment, Job, Protocol, WireError, Work, WorkerState};
+
+/// The answer to SyncGroup.
+#[derive(Clone, Copy, Debug)]
+pub struct Synced<'a> {
+    pub generation: i32,
+    pub protocol: Protocol,
+    /// Whether JoinGroup named this member as the leader.
+    pub is_leader: bool,
+    pub assignment: &'a [u8],
+    /// Read from the clock before SyncGroup was sent. An earlier time, such as that of JoinGroup, is safe too.
+    pub sent_at: u64,
+}
+
+impl Member {
+    /// A rebalance begins. Under the eager protocol the worker gives up all its jobs.
+    pub fn prepare_join(&mut self) {
+        if self.phase == Phase::Stable {
+            self.phase = Phase::Joining;
+        }
+        if !self.keeps_while_joining() {
+            self.owned.clear();
+        }
+    }
+
+    /// Whether everything has stopped that the worker is about to give up.
+    pub fn may_join(&self) -> bool {
+        self.started_but_not_owned().next().is_none() || planted!(self, JoinBeforeStopped)
+    }
+
+    /// Whether jobs run on during a rebalance.
+    pub fn keeps_while_joining(&self) -> bool {
+        self.protocol().is_some_and(Protocol::is_cooperative)
+    }
+
+    pub(super) fn started_but_not_owned(&self) -> impl Iterator<Item = &Job> {
+        self.running.iter().chain(&self.stopping).filter(|job| !self.owned.contains(job))
+    }
+
+    /// The protocols for a JoinGroup that is sent now, best first, each with the worker's state.
+    pub fn protocols(&mut self) -> Vec<(Protocol, Vec<u8>)> {
+        self.prepare_join();
+        if !planted!(self, JoinBeforeStopped) {
+            self.mark_leftovers();
+        }
+        if !self.is_behind() {
+            // A leader of Kafka's that never saw a deleted job does not revoke it.
+            let sets = [&self.configs.work, &self.running, &self.stopping];
+            self.owned.retain(|job| sets.iter().any(|set| set.contains(job)));
+        }
+        let last = self.generation.as_ref().map(|generation| generation.assignment.clone());
+        let state = WorkerState {
+            url: self.settings.url.clone(),
+            config_offset: self.configs.offset,
+            assignment: last.map(|last| Assignment { assigned: self.owned.clone(), ..last }),
+        };
+        let offer = |protocol| Some((protocol, state.encode(protocol).ok()?));
+        self.settings.protocol.offered().filter_map(offer).collect()
+    }
+
+    /// Assigns as the leader, whose member id is `leader`. Takes every member's id and state, and returns ids and
+    /// assignments. A member whose state cannot be read is no Connect worker, and is left out.
+    ///
+    /// # Errors
+    /// An assignment is too large for the protocol.
+    pub fn assign<'a>(
+        &mut self,
+        protocol: Protocol,
+        leader: &str,
+        members: impl IntoIterator<Item = (&'a str, &'a [u8])>,
+        now: u64,
+    ) -> Result<Vec<(&'a str, Vec<u8>)>, WireError> {
+        let decode = |(id, state)| Some((id, WorkerState::decode(state).ok()?));
+        let mut members: Vec<(&str, WorkerState)> =
+            members.into_iter().filter_map(decode).collect();
+        members.sort_by(|(a, a_state), (b, b_state)| (&a_state.url, a).cmp(&(&b_state.url, b)));
+        let offsets = members.iter().map(|(_, state)| state.config_offset);
+        let config_offset = offsets.fold(self.configs.offset, i64::max);
+        let failed = self.configs.offset < config_offset;
+        let (ids, workers): (Vec<&str>, Vec<Worker>) =
+            members.into_iter().map(|(id, state)| (id, worker(state))).unzip();
+        let (changes, delay_ms) = if failed {
+            (vec![Change::default(); ids.len()], 0)
+        } else {
+            let round = self.assignor.assign(protocol, &self.configs.work, &workers, now);
+            (round.changes, round.delay_ms)
+        };
+        let encode = |(id, Change { assigned, revoked })| {
+            let (leader, leader_url) = (leader.to_owned(), self.settings.url.clone());
+            let assignment = Assignment {
+                failed,
+                leader,
+                leader_url,
+                config_offset,
+                assigned,
+                revoked,
+                delay_ms,
+            };
+            Ok((id, assignment.encode(protocol)?))
+        };
+        ids.into_iter().zip(changes).map(encode).collect()
+    }
+
+    /// A generation has begun.
+    ///
+    /// # Errors
+    /// The assignment cannot be read. The worker then has nothing, and should join again after a while.
+    pub fn assigned(&mut self, synced: Synced<'_>, now: u64) -> Result<(), WireError> {
+        let mut assignment = Assignment::decode(synced.assignment).inspect_err(|_| self.lost())?;
+        let revoked = std::mem::take(&mut assignment.revoked);
+        if !synced.protocol.is_cooperative() {
+            self.owned.clear();
+        }
+        self.owned.append(&mut assignment.assigned);
+        self.owned.retain(|job| !revoked.contains(job));
+        if !synced.is_leader {
+            self.assignor.forget();
+        }
+        // A static member that comes back is sent its last assignment again, which holds only what was new then.
+        let may_be_partial = self.settings.is_static && self.generation.is_none();
+        let needs_rejoin = may_be_partial
+            || (assignment.failed && synced.is_leader)
+            || (!revoked.is_empty() && !planted!(self, NoRejoinAfterRevocation));
+        let sent_at = if planted!(self, LeaseFromAnswer) { now } else { synced.sent_at };
+        self.phase = Phase::Stable;
+        self.generation = Some(Generation {
+            id: synced.generation,
+            protocol: synced.protocol,
+            is_leader: synced.is_leader,
+            assignment,
+            assigned_at: now,
+            needs_rejoin,
+            asked_for_configs: false,
+            lease: Lease::from_sync(sent_at),
+        });
+        Ok(())
+    }
+}
+
+fn worker(state: WorkerState) -> Worker {
+    let owned = state.assignment.map_or_else(Work::new, |assignment| assignment.assigned);
+    Worker { url: state.url, owned }
+}
