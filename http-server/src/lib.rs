@@ -3,6 +3,8 @@
 //! A process serves Kafka, REST and probes from one table of open files. Without limits, clients that connect and send half a
 //! request take all of it.
 //!
+//! [`Guard`] decides which requests of web pages an API answers.
+//!
 //! It must not know what the routes do.
 //!
 //! Invariants:
@@ -13,6 +15,7 @@
 
 mod body;
 mod connection;
+mod guard;
 mod port;
 mod state;
 mod stream;
@@ -21,6 +24,7 @@ mod tests;
 
 use std::time::Duration;
 
+pub use guard::{Forbidden, Guard};
 pub use port::{serve, serve_secured};
 
 /// What the clients of a port may take.

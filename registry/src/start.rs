@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::{Client, ClientConfig, ClientError};
-use http_server::Limits;
+use http_server::{Guard, Limits};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -74,12 +74,13 @@ impl Registry {
         let listener = TcpListener::bind(config.listen).await.map_err(failed)?;
         let addr = listener.local_addr().map_err(failed)?;
         let url = advertised_url(config.advertised_url.as_deref(), addr)?;
+        let guard = Guard::new(addr, url.as_deref());
 
         let stop = CancellationToken::new();
         let running = stop.clone().drop_guard();
         let store =
             Store::open(Client::new(client_config), &config, url, State::new(level)).await?;
-        let router = rest::router(Arc::clone(&store), forwarder);
+        let router = rest::router(Arc::clone(&store), forwarder, guard);
         let served = tokio::spawn(async move {
             // Requests that are being handled still need the store.
             let serve = http_server::serve(listener, router, LIMITS, stop);

@@ -11,11 +11,12 @@ mod subjects;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::{DefaultBodyLimit, Request};
+use axum::extract::{DefaultBodyLimit, Request, State};
 use axum::http::{StatusCode, header};
-use axum::middleware::{Next, from_fn};
+use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
+use http_server::Guard;
 use serde_json::{Value, json};
 
 use crate::error::Refusal;
@@ -36,7 +37,7 @@ struct App {
 
 type Answer = Result<Response, Refusal>;
 
-pub(crate) fn router(store: Arc<Store>, forwarder: reqwest::Client) -> Router {
+pub(crate) fn router(store: Arc<Store>, forwarder: reqwest::Client, guard: Guard) -> Router {
     let config = get(settings::config).put(settings::set_config).delete(settings::delete_config);
     let mode = get(settings::mode).put(settings::set_mode).delete(settings::delete_mode);
     let version = "/subjects/{subject}/versions/{version}";
@@ -72,18 +73,13 @@ pub(crate) fn router(store: Arc<Store>, forwarder: reqwest::Client) -> Router {
         .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
         .with_state(App { store, forwarder });
     // Around the routes, so that it runs before one is chosen.
-    Router::new().fallback_service(routes).layer(from_fn(admit))
+    Router::new().fallback_service(routes).layer(from_fn_with_state(Arc::new(guard), admit))
 }
 
-/// Refuses what a web page wants to change, and takes `/subjects/` for `/subjects`.
-async fn admit(mut request: Request, next: Next) -> Answer {
-    // Browsers name the page's origin in every such request, and the registry has no pages of its own.
-    if !request.method().is_safe() && request.headers().contains_key(header::ORIGIN) {
-        return Err(Refusal::Http(
-            403,
-            "web pages may not send changes to the registry".to_owned(),
-        ));
-    }
+/// Refuses what the guard forbids, and takes `/subjects/` for `/subjects`.
+async fn admit(State(guard): State<Arc<Guard>>, mut request: Request, next: Next) -> Answer {
+    let checked = guard.check(request.method(), request.headers());
+    checked.map_err(|forbidden| Refusal::Http(403, forbidden.to_string()))?;
     let uri = request.uri();
     if let Some(path) = uri.path().strip_suffix('/').filter(|path| !path.is_empty())
         && let Ok(shorter) = format!("{path}?{}", uri.query().unwrap_or_default()).parse()

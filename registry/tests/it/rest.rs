@@ -47,6 +47,16 @@ async fn every_route_answers_as_clients_expect() {
 }
 
 #[tokio::test]
+async fn a_page_that_gives_the_registry_a_name_of_its_own_reads_nothing() {
+    let cluster = Cluster::start().await;
+    let (_registry, api) = cluster.registry().await;
+    for (host, status) in [("example.com:8081", 403), ("localhost:8081", 200)] {
+        let request = api.http.get(format!("{}/subjects", api.url)).header("host", host);
+        assert_eq!(request.send().await.unwrap().status(), status, "{host}");
+    }
+}
+
+#[tokio::test]
 async fn web_pages_change_nothing_and_large_schemas_are_refused() {
     let cluster = Cluster::start().await;
     let (_registry, api) = cluster.registry().await;

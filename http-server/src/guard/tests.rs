@@ -1,10 +1,7 @@
 use super::*;
-use crate::config::Config;
 
-fn guard(listen: &str, advertised: Option<&str>, properties: &[(&str, &str)]) -> Guard {
-    let properties = properties.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned()));
-    let settings = WorkerSettings::new(properties.collect::<Config>()).unwrap();
-    Guard::new(listen.parse().unwrap(), advertised, &settings)
+fn guard(listen: &str, advertised: Option<&str>) -> Guard {
+    Guard::new(listen.parse().unwrap(), advertised)
 }
 
 /// Whether a request with this host and, from a browser, this origin is let through.
@@ -20,7 +17,7 @@ fn passes(guard: &Guard, method: Method, host: &str, origin: Option<&str>) -> bo
 #[test]
 fn pages_of_other_origins_change_nothing() {
     for listen in ["127.0.0.1:8083", "0.0.0.0:8083"] {
-        let guard = guard(listen, None, &[]);
+        let guard = guard(listen, None);
         let of = |origin| passes(&guard, Method::POST, "localhost:8083", origin);
         assert!(of(None));
         assert!(of(Some("http://localhost:8083")));
@@ -31,26 +28,26 @@ fn pages_of_other_origins_change_nothing() {
 }
 
 #[test]
-fn pages_that_give_the_worker_a_name_of_theirs_are_refused() {
+fn pages_that_give_the_server_a_name_of_theirs_are_refused() {
     let (name, page) = ("example.com:8083", Some("http://example.com:8083"));
-    let local = guard("127.0.0.1:8083", None, &[]);
+    let local = guard("127.0.0.1:8083", None);
     assert!(!passes(&local, Method::GET, name, None));
     assert!(!passes(&local, Method::POST, name, page));
     for host in ["127.0.0.1:8083", "[::1]:8083", "localhost", "connect:8083", "a.b.svc"] {
         assert!(passes(&local, Method::GET, host, None), "{host}");
     }
-    let open = guard("0.0.0.0:8083", None, &[]);
+    let open = guard("0.0.0.0:8083", None);
     assert!(passes(&open, Method::POST, name, None), "a proxy may call it anything");
     assert!(!passes(&open, Method::POST, name, page));
-    let known = guard("127.0.0.1:8083", Some("http://Example.com:8083/"), &[]);
+    let known = guard("127.0.0.1:8083", Some("http://Example.com:8083/"));
     assert!(passes(&known, Method::POST, name, page));
 }
 
 #[test]
-fn pages_that_the_settings_name_may_use_the_methods_that_they_name() {
+fn allowed_origins_may_use_the_allowed_methods() {
     let page = Some("http://ui.example.com");
-    let origin = ("access.control.allow.origin", "http://ui.example.com");
-    let guard = guard("127.0.0.1:8083", None, &[origin]);
+    let (origins, methods) = (vec!["http://ui.example.com".to_owned()], vec!["POST".to_owned()]);
+    let guard = guard("127.0.0.1:8083", None).allowing(origins, methods);
     assert!(passes(&guard, Method::POST, "localhost:8083", page));
     assert!(!passes(&guard, Method::DELETE, "localhost:8083", page));
     assert!(!passes(&guard, Method::POST, "localhost:8083", Some("http://example.com")));
