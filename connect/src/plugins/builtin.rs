@@ -1,0 +1,52 @@
+//! The plugins that come with the worker.
+
+use std::sync::Arc;
+
+use super::converters::{BYTE_ARRAY_CONVERTER, JSON_CONVERTER, STRING_CONVERTER};
+use super::{AnyConnector, Plugins};
+use crate::api::ConverterPlugin;
+use crate::connectors::file::{
+    FileStreamSinkConnector, FileStreamSourceConnector, FinishedFileSourceConnector,
+};
+use crate::converters::{ByteArrayPlugin, FixedPlugin, JsonPlugin, StringPlugin};
+
+const FILE_SOURCE: &str = "org.apache.kafka.connect.file.FileStreamSourceConnector";
+
+impl Plugins {
+    /// The same, for files that nobody writes while they are read: a last line needs no ending.
+    #[must_use]
+    pub fn for_finished_files(mut self) -> Plugins {
+        self.add_connector(FILE_SOURCE, || {
+            AnyConnector::Source(Box::new(FinishedFileSourceConnector))
+        });
+        self
+    }
+
+    /// Everything that comes with the worker.
+    pub fn builtin() -> Plugins {
+        let mut plugins = Plugins::default();
+        plugins.add_connector(FILE_SOURCE, || {
+            AnyConnector::Source(Box::new(FileStreamSourceConnector))
+        });
+        plugins.add_connector("org.apache.kafka.connect.file.FileStreamSinkConnector", || {
+            AnyConnector::Sink(Box::new(FileStreamSinkConnector))
+        });
+        plugins.add_converter(STRING_CONVERTER, Arc::new(StringPlugin));
+        plugins.add_converter(JSON_CONVERTER, Arc::new(JsonPlugin));
+        plugins.add_converter(BYTE_ARRAY_CONVERTER, Arc::new(ByteArrayPlugin));
+        let fixed = |name, plugin| (name, Arc::new(plugin) as Arc<dyn ConverterPlugin>);
+        for (class, plugin) in [
+            fixed("org.apache.kafka.connect.converters.BooleanConverter", FixedPlugin::BOOLEAN),
+            fixed("org.apache.kafka.connect.converters.DoubleConverter", FixedPlugin::DOUBLE),
+            fixed("org.apache.kafka.connect.converters.FloatConverter", FixedPlugin::FLOAT),
+            fixed("org.apache.kafka.connect.converters.IntegerConverter", FixedPlugin::INTEGER),
+            fixed("org.apache.kafka.connect.converters.LongConverter", FixedPlugin::LONG),
+            fixed("org.apache.kafka.connect.converters.ShortConverter", FixedPlugin::SHORT),
+        ] {
+            plugins.add_converter(class, plugin);
+        }
+        plugins.add(connect_transforms::plugins());
+        plugins.add(crate::providers::plugins());
+        plugins
+    }
+}

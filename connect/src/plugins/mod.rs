@@ -1,0 +1,85 @@
+//! The plugins that a worker knows, by Kafka's class names and by their short names.
+//!
+//! A plugin answers to its full class name (`org.apache.kafka.connect.file.FileStreamSourceConnector`), to the last part
+//! of it (`FileStreamSourceConnector`) and to that without its kind (`FileStreamSource`), as in Kafka.
+
+mod builtin;
+mod converters;
+mod kind;
+mod lookup;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use crate::api::{
+    ConfigProviderPlugin, ConverterPlugin, Plugin, PredicatePlugin, TransformationPlugin,
+};
+
+pub use kind::{AnyConnector, PluginInfo, PluginKind};
+
+/// What REST lists as the version of every plugin that comes with the worker.
+pub const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+type Make = Arc<dyn Fn() -> AnyConnector + Send + Sync>;
+
+/// The plugins of a worker. Further connectors are added where a worker is assembled.
+#[derive(Clone, Default)]
+pub struct Plugins {
+    connectors: BTreeMap<&'static str, Make>,
+    converters: BTreeMap<&'static str, Arc<dyn ConverterPlugin>>,
+    transformations: BTreeMap<&'static str, Arc<dyn TransformationPlugin>>,
+    predicates: BTreeMap<&'static str, Arc<dyn PredicatePlugin>>,
+    providers: BTreeMap<&'static str, Arc<dyn ConfigProviderPlugin>>,
+    /// Classes that another build has, each with the feature that adds it.
+    missing: BTreeMap<&'static str, &'static str>,
+}
+
+impl std::fmt::Debug for Plugins {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_list().entries(self.connectors.keys().chain(self.converters.keys())).finish()
+    }
+}
+
+impl Plugins {
+    pub fn add_connector(&mut self, class: &'static str, make: fn() -> AnyConnector) {
+        self.connectors.insert(class, Arc::new(make));
+    }
+
+    pub fn add_converter(&mut self, class: &'static str, plugin: Arc<dyn ConverterPlugin>) {
+        self.converters.insert(class, plugin);
+    }
+
+    /// Adds what a crate of plugins has; a plugin of the same class that was there is replaced.
+    pub fn add(&mut self, plugins: impl IntoIterator<Item = Plugin>) {
+        for plugin in plugins {
+            match plugin {
+                Plugin::Source(class, make) => {
+                    let make = move || AnyConnector::Source(make());
+                    self.connectors.insert(class, Arc::new(make));
+                }
+                Plugin::Sink(class, make) => {
+                    let make = move || AnyConnector::Sink(make());
+                    self.connectors.insert(class, Arc::new(make));
+                }
+                Plugin::Converter(class, plugin) => self.add_converter(class, plugin),
+                Plugin::Transformation(class, plugin) => {
+                    self.transformations.insert(class, plugin);
+                }
+                Plugin::Predicate(class, plugin) => {
+                    self.predicates.insert(class, plugin);
+                }
+                Plugin::ConfigProvider(class, plugin) => {
+                    self.providers.insert(class, plugin);
+                }
+                other => tracing::error!("this worker cannot use the plugin {other:?}"),
+            }
+        }
+    }
+
+    /// Says that this build lacks a class which the cargo feature `feature` of the binary adds. Who names it gets that answer.
+    pub fn add_missing(&mut self, class: &'static str, feature: &'static str) {
+        self.missing.insert(class, feature);
+    }
+}

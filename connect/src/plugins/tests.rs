@@ -1,0 +1,64 @@
+
+use super::*;
+use crate::api::Role;
+use crate::config::Config;
+
+#[test]
+fn plugins_answer_to_three_names() {
+    let plugins = Plugins::builtin();
+    let class = "org.apache.kafka.connect.file.FileStreamSourceConnector";
+    for name in [class, "FileStreamSourceConnector", "FileStreamSource"] {
+        let (found, connector) = plugins.connector(name).unwrap();
+        assert_eq!((found, connector.kind()), (class, PluginKind::Source));
+    }
+    for name in ["FileStream", "", "org.apache.kafka.connect.file.FileStreamSource"] {
+        assert!(plugins.connector(name).is_none(), "{name}");
+    }
+}
+
+#[test]
+fn every_listed_plugin_can_be_made_and_described() {
+    let plugins = Plugins::builtin();
+    let none = Config::new();
+    for info in plugins.list() {
+        match info.kind {
+            PluginKind::Source | PluginKind::Sink => {
+                assert!(plugins.connector(info.class).is_some());
+            }
+            PluginKind::Converter => {
+                assert!(plugins.converter(info.class, Role::Key, &none).is_ok());
+            }
+            PluginKind::HeaderConverter => {
+                assert!(plugins.header_converter(info.class, &none).is_ok());
+            }
+        }
+        assert!(plugins.config_def(info.class).is_some(), "{}", info.class);
+    }
+}
+
+#[test]
+fn a_source_writes_the_topic_that_its_transformations_name() {
+    let written = |more: &[(&str, &str)]| {
+        let source = [("connector.class", "FileStreamSource"), ("topic", " lines ")];
+        let config = source.iter().chain(more).map(|(k, v)| ((*k).to_owned(), (*v).to_owned()));
+        Plugins::builtin().uses(&config.collect()).topics_written
+    };
+    assert_eq!(written(&[]), ["lines"]);
+    let by_regex = [
+        ("transforms", "a"),
+        ("transforms.a.type", "RegexRouter"),
+        ("transforms.a.regex", ".*"),
+        ("transforms.a.replacement", "raw-$0"),
+    ];
+    assert_eq!(written(&by_regex), ["raw-lines"]);
+    assert!(written(&[("transforms", "a"), ("transforms.a.type", "TimestampRouter")]).is_empty());
+}
+
+#[test]
+fn a_converter_with_a_wrong_configuration_is_refused() {
+    let config = Config::from([("schemas.enable".to_owned(), "maybe".to_owned())]);
+    let error = Plugins::builtin().converter("Json", Role::Value, &config).unwrap_err();
+    assert!(error.to_string().contains("schemas.enable"), "{error}");
+    let error = Plugins::builtin().converter("Avro", Role::Value, &config).unwrap_err();
+    assert_eq!(error.to_string(), "Class Avro could not be found.");
+}
