@@ -1,14 +1,20 @@
 //! Configurations of workers and connectors, how they are checked, and how all of it is shown over REST.
 
 pub mod connector;
+mod connector_file;
+mod file;
 pub mod info;
 pub mod properties;
 pub mod secret;
 pub mod worker;
+mod worker_file;
 
 pub use connect_api::config::{
     Config, ConfigDef, ConfigKey, ConfigProblem, ConfigType, ConfigValue, Importance, Parsed,
     Validator, Width, def, value, with_prefix,
 };
+pub use connector_file::ConnectorFile;
+pub use file::{ConfigFile, FileError, FileProblem};
 pub use info::{ConfigInfos, ConfigKeyInfo};
 pub use worker::WorkerSettings;
+pub use worker_file::WorkerFile;

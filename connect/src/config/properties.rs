@@ -13,43 +13,61 @@ const UTF_16: [&[u8]; 2] = [&[0xff, 0xfe], &[0xfe, 0xff]];
 pub enum PropertiesError {
     #[error("it is saved as UTF-16; save it as UTF-8")]
     Utf16,
-    #[error("in entry {0}, `\\u` needs four hexadecimal digits; write `\\\\` for a backslash")]
+    #[error("in line {0}, `\\u` needs four hexadecimal digits; write `\\\\` for a backslash")]
     Escape(usize),
 }
 
-/// Reads UTF-8, with or without a byte order mark. What is no UTF-8 is Latin-1, for which Java takes all of these files.
+/// A key and its value.
+pub(super) struct Entry {
+    /// The line in which the key is, from 1.
+    pub line: usize,
+    pub key: String,
+    pub value: String,
+}
+
+/// Reads a file's content. Of a key that is there twice, the last value counts.
 ///
 /// # Errors
 /// When Java would refuse the file.
 pub fn parse(content: Vec<u8>) -> Result<Config, PropertiesError> {
+    Ok(entries(content)?.into_iter().map(|entry| (entry.key, entry.value)).collect())
+}
+
+pub(super) fn entries(content: Vec<u8>) -> Result<Vec<Entry>, PropertiesError> {
+    let entry = |(line, text): (usize, String)| {
+        let (key, value) = pair(&text).ok_or(PropertiesError::Escape(line))?;
+        Ok(Entry { line, key, value })
+    };
+    logical_lines(&decode(content)?).into_iter().map(entry).collect()
+}
+
+/// Reads UTF-8, with or without a byte order mark. What is no UTF-8 is Latin-1, for which Java takes all of these files.
+pub(super) fn decode(content: Vec<u8>) -> Result<String, PropertiesError> {
     if UTF_16.iter().any(|mark| content.starts_with(mark)) {
         return Err(PropertiesError::Utf16);
     }
     let text = String::from_utf8(content)
         .unwrap_or_else(|error| error.into_bytes().into_iter().map(char::from).collect());
-    let lines = logical_lines(text.strip_prefix('\u{feff}').unwrap_or(&text));
-    (1..)
-        .zip(lines)
-        .map(|(entry, line)| pair(&line).ok_or(PropertiesError::Escape(entry)))
-        .collect()
+    Ok(text.trim_start_matches('\u{feff}').to_owned())
 }
 
-fn logical_lines(text: &str) -> Vec<String> {
+/// The lines with their continuations, each with the number of its first line.
+fn logical_lines(text: &str) -> Vec<(usize, String)> {
     let mut lines = Vec::new();
-    let mut open: Option<String> = None;
-    for line in text.replace("\r\n", "\n").split(['\n', '\r']) {
+    let mut open: Option<(usize, String)> = None;
+    for (number, line) in (1..).zip(text.replace("\r\n", "\n").split(['\n', '\r'])) {
         let line = line.trim_start_matches(BLANKS);
         if open.is_none() && (line.is_empty() || line.starts_with(['#', '!'])) {
             continue;
         }
         let backslashes = line.chars().rev().take_while(|c| *c == '\\').count();
-        let mut whole = open.take().unwrap_or_default();
+        let (first, mut whole) = open.take().unwrap_or((number, String::new()));
         if backslashes % 2 == 1 {
             whole.push_str(&line[..line.len() - 1]);
-            open = Some(whole);
+            open = Some((first, whole));
         } else {
             whole.push_str(line);
-            lines.push(whole);
+            lines.push((first, whole));
         }
     }
     lines.extend(open);

@@ -15,7 +15,7 @@ const TOPIC_RESET: &str = "topic.tracking.allow.reset";
 
 const FILES_OUTSIDE: &str = "files.outside.allowed";
 const VALIDATION_TIMEOUT_MS: &str = "connector.validation.timeout.ms";
-const ADMIN_LISTENERS: &str = "admin.listeners";
+pub(super) const ADMIN_LISTENERS: &str = "admin.listeners";
 const ALLOW_ORIGIN: &str = "access.control.allow.origin";
 const ALLOW_METHODS: &str = "access.control.allow.methods";
 

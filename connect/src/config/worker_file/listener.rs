@@ -1,0 +1,113 @@
+//! Where the REST API listens, and the URL at which others reach it.
+//!
+//! A listener without a host is on 127.0.0.1, not on every interface as in Kafka: the API has no authentication.
+
+use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
+
+use crate::config::worker::ADMIN_LISTENERS;
+use crate::config::{ConfigDef, ConfigKey, ConfigProblem, ConfigType, Parsed, Validator};
+
+const LISTENERS: &str = "listeners";
+/// What Kafka had before `listeners`.
+const HOST: &str = "rest.host.name";
+const PORT: &str = "rest.port";
+const ADVERTISED_HOST: &str = "rest.advertised.host.name";
+const ADVERTISED_PORT: &str = "rest.advertised.port";
+const ADVERTISED_LISTENER: &str = "rest.advertised.listener";
+pub(super) const NO_TLS: &str = "this worker's REST API has no TLS";
+
+pub(super) struct Rest {
+    pub listen: SocketAddr,
+    pub advertised_url: Option<String>,
+    /// The key `admin.listeners` with an address in each listener, if the file has any.
+    pub admin_listeners: Option<(String, String)>,
+}
+
+pub(super) fn def() -> ConfigDef {
+    let port = || Validator::Range { min: Some(0), max: Some(u16::MAX.into()) };
+    let http = Validator::Custom(|protocol| {
+        if protocol.eq_ignore_ascii_case("http") { Ok(()) } else { Err(NO_TLS.to_owned()) }
+    });
+    ConfigDef::new()
+        .define(ConfigKey::with_default(LISTENERS, ConfigType::List, ""))
+        .define(ConfigKey::optional(HOST, ConfigType::String))
+        .define(ConfigKey::with_default(PORT, ConfigType::Int, "8083").check(port()))
+        .define(ConfigKey::optional(ADVERTISED_HOST, ConfigType::String))
+        .define(ConfigKey::optional(ADVERTISED_PORT, ConfigType::Int).check(port()))
+        .define(ConfigKey::optional(ADVERTISED_LISTENER, ConfigType::String).check(http))
+}
+
+/// Blocks while it looks up host names.
+pub(super) fn read(
+    parsed: &Parsed,
+    warnings: &mut Vec<ConfigProblem>,
+) -> Result<Rest, ConfigProblem> {
+    let port_of = |key| parsed.int(key).and_then(|port| u16::try_from(port).ok());
+    let listeners = all(parsed, LISTENERS)?;
+    let (key, (host, port)) = match listeners.as_slice() {
+        [] => (HOST, (parsed.text(HOST).unwrap_or_default(), port_of(PORT).unwrap_or_default())),
+        [listener] => (LISTENERS, *listener),
+        _ => return Err(ConfigProblem::invalid(LISTENERS, "this worker takes one listener")),
+    };
+    let listen = resolve(key, host, port)?;
+    let named = parsed.text(ADVERTISED_HOST).filter(|name| !name.is_empty());
+    if host.is_empty() && named.is_some_and(|name| !["localhost", "127.0.0.1"].contains(&name)) {
+        let message = format!(
+            "other machines cannot reach this worker, which listens on {listen}; set listeners=http://0.0.0.0:{port}"
+        );
+        warnings.push(ConfigProblem { key: ADVERTISED_HOST.to_owned(), message });
+    }
+    let machine = rustix::system::uname().nodename().to_string_lossy().into_owned();
+    let advertised_host = named.unwrap_or(match host {
+        "" => "127.0.0.1",
+        _ if listen.ip().is_unspecified() => &machine,
+        _ => host,
+    });
+    // Port 0 is known only when the worker listens.
+    let advertised_port = Some(port_of(ADVERTISED_PORT).unwrap_or(port)).filter(|port| *port != 0);
+    let advertised_url = advertised_port.map(|port| url(advertised_host, port));
+    Ok(Rest { listen, advertised_url, admin_listeners: admin_listeners(parsed)? })
+}
+
+fn admin_listeners(parsed: &Parsed) -> Result<Option<(String, String)>, ConfigProblem> {
+    let mut urls = Vec::new();
+    for (host, port) in all(parsed, ADMIN_LISTENERS)? {
+        urls.push(format!("http://{}", resolve(ADMIN_LISTENERS, host, port)?));
+    }
+    Ok((!urls.is_empty()).then(|| (ADMIN_LISTENERS.to_owned(), urls.join(","))))
+}
+
+/// The host and port of each listener of a key.
+fn all<'a>(parsed: &'a Parsed, key: &str) -> Result<Vec<(&'a str, u16)>, ConfigProblem> {
+    let listeners = parsed.list(key).iter().map(|listener| host_and_port(listener));
+    listeners.collect::<Result<_, _>>().map_err(|why| ConfigProblem::invalid(key, why))
+}
+
+fn host_and_port(listener: &str) -> Result<(&str, u16), &'static str> {
+    const FORM: &str = "a listener is http://HOST:PORT";
+    match listener.split_once("://") {
+        Some((protocol, _)) if protocol.eq_ignore_ascii_case("https") => Err(NO_TLS),
+        Some((protocol, address)) if protocol.eq_ignore_ascii_case("http") => {
+            let (host, port) = address.trim_end_matches('/').rsplit_once(':').ok_or(FORM)?;
+            Ok((host, port.parse().map_err(|_| FORM)?))
+        }
+        _ => Err(FORM),
+    }
+}
+
+/// The address of a host; of several, one of IPv4, as in Java.
+fn resolve(key: &str, host: &str, port: u16) -> Result<SocketAddr, ConfigProblem> {
+    if host.is_empty() {
+        return Ok((Ipv4Addr::LOCALHOST, port).into());
+    }
+    let found = (host.trim_matches(['[', ']']), port).to_socket_addrs();
+    let address = found.ok().and_then(|found| found.min_by_key(SocketAddr::is_ipv6));
+    address.ok_or_else(|| ConfigProblem::invalid(key, format!("the host {host} is not known")))
+}
+
+fn url(host: &str, port: u16) -> String {
+    match host.trim_matches(['[', ']']) {
+        ipv6 if ipv6.contains(':') => format!("http://[{ipv6}]:{port}"),
+        host => format!("http://{host}:{port}"),
+    }
+}

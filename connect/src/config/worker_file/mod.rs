@@ -1,0 +1,92 @@
+//! A worker's properties as Kafka's `connect-standalone` and `connect-distributed` read them.
+//!
+//! * `keys`: where the cluster is, and where the worker keeps its state.
+//! * `listener`: the addresses of the REST API.
+//! * `unsupported`: keys that are refused, and keys without an effect.
+
+mod keys;
+mod listener;
+#[cfg(test)]
+mod tests;
+mod unsupported;
+
+use std::path::{Path, PathBuf};
+
+use super::connector::{HEADER_CONVERTER, KEY_CONVERTER, VALUE_CONVERTER};
+use super::file::{ConfigFile, FileError, FileProblem};
+use super::worker::worker_def;
+use super::{Config, ConfigDef, ConfigProblem, Parsed};
+use crate::plugins::Plugins;
+use crate::providers::{Providers, Resolved};
+use crate::worker::WorkerConfig;
+
+/// A worker as its file describes it. Relative paths start in the current folder.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct WorkerFile {
+    pub config: WorkerConfig,
+    /// What the file says in vain.
+    pub warnings: Vec<FileProblem>,
+}
+
+impl WorkerFile {
+    /// The file of a worker in distributed mode. Blocks.
+    ///
+    /// # Errors
+    /// When it cannot be read, or has keys that do not work.
+    pub fn distributed(path: &Path, plugins: Plugins) -> Result<WorkerFile, FileError> {
+        let (mut worker, parsed) = read(&ConfigFile::read(path)?, plugins, keys::distributed())?;
+        keys::set_group(&mut worker.config, &parsed);
+        Ok(worker)
+    }
+
+    /// The file of a standalone worker, and the path of its offsets. Blocks.
+    ///
+    /// # Errors
+    /// As [`WorkerFile::distributed`].
+    pub fn standalone(path: &Path, plugins: Plugins) -> Result<(WorkerFile, PathBuf), FileError> {
+        let (worker, parsed) = read(&ConfigFile::read(path)?, plugins, keys::standalone())?;
+        Ok((worker, parsed.text(keys::OFFSET_FILE).unwrap_or_default().into()))
+    }
+}
+
+/// What both modes have in common, and the values of all keys.
+fn read(
+    file: &ConfigFile,
+    plugins: Plugins,
+    of_mode: ConfigDef,
+) -> Result<(WorkerFile, Parsed), FileError> {
+    let (_, Resolved { config: resolved, hidden }) =
+        Providers::of_worker(&plugins, file.config.clone())
+            .map_err(|problems| file.error(problems))?;
+    let def = worker_def().extend(listener::def()).extend(of_mode);
+    let (parsed, mut problems) = def.parse(&resolved);
+    let mut warnings = Vec::new();
+    unsupported::check(&def, &resolved, &mut problems, &mut warnings);
+    problems.extend(missing_converters(&plugins, &resolved));
+    let bootstrap = keys::bootstrap(&parsed).map_err(|problem| problems.push(problem));
+    let rest = listener::read(&parsed, &mut warnings).map_err(|problem| problems.push(problem));
+    let (Ok(bootstrap), Ok(rest), true) = (bootstrap, rest, problems.is_empty()) else {
+        return Err(file.error(hidden.in_problems(problems)));
+    };
+    // The worker resolves the references again, and so knows which values it must not show.
+    let mut properties = file.config.clone();
+    properties.extend(rest.admin_listeners);
+    let config = WorkerConfig {
+        rest_listen: rest.listen,
+        advertised_url: rest.advertised_url,
+        properties,
+        plugins,
+        ..WorkerConfig::local(&bootstrap, ".")
+    };
+    Ok((WorkerFile { config, warnings: file.locate(hidden.in_problems(warnings)) }, parsed))
+}
+
+fn missing_converters(plugins: &Plugins, config: &Config) -> Vec<ConfigProblem> {
+    let missing = |key| {
+        let class = config.get(key)?.trim();
+        let is_missing = plugins.config_def(class).is_none();
+        is_missing.then(|| ConfigProblem::invalid(key, plugins.not_found(class)))
+    };
+    [KEY_CONVERTER, VALUE_CONVERTER, HEADER_CONVERTER].into_iter().filter_map(missing).collect()
+}

@@ -1,0 +1,116 @@
+use super::*;
+
+const GROUP: &str =
+    "group.id=g\nconfig.storage.topic=c\noffset.storage.topic=o\nstatus.storage.topic=s\n";
+
+/// The worker of a file that begins with these lines; an error without the file's folder.
+fn distributed(lines: &str) -> Result<WorkerFile, String> {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("w");
+    std::fs::write(&path, format!("{lines}\n{GROUP}")).unwrap();
+    let folder = format!("{}/", dir.path().display());
+    WorkerFile::distributed(&path, Plugins::builtin())
+        .map_err(|error| error.to_string().replace(&folder, ""))
+}
+
+#[test]
+fn the_cluster_the_group_and_the_topics_are_the_files() {
+    let lines = "bootstrap.servers=PLAINTEXT://a:1, b:2 \noffset.storage.partitions=-1\nproducer.linger.ms=5";
+    let WorkerFile { config, warnings } = distributed(lines).unwrap();
+    assert_eq!((config.bootstrap.as_str(), config.group_id.as_str()), ("a:1,b:2", "g"));
+    assert_eq!([config.config_topic, config.offset_topic, config.status_topic], ["c", "o", "s"]);
+    assert_eq!((config.offset_partitions, config.status_partitions), (-1, 5));
+    assert_eq!(warnings, []);
+}
+
+#[test]
+fn a_listener_without_a_host_is_for_this_machine_alone() {
+    for (lines, listen, advertised) in [
+        ("", "127.0.0.1:8083", "http://127.0.0.1:8083"),
+        ("listeners=HTTP://:1", "127.0.0.1:1", "http://127.0.0.1:1"),
+        ("rest.port=2", "127.0.0.1:2", "http://127.0.0.1:2"),
+        (
+            "rest.host.name=localhost\nrest.advertised.port=9",
+            "127.0.0.1:8083",
+            "http://localhost:9",
+        ),
+        ("listeners=http://[::1]:3/\nrest.port=2", "[::1]:3", "http://[::1]:3"),
+        ("listeners=http://0.0.0.0:4\nrest.advertised.host.name=w", "0.0.0.0:4", "http://w:4"),
+    ] {
+        let WorkerFile { config, warnings } = distributed(lines).unwrap();
+        assert_eq!(config.rest_listen.to_string(), listen);
+        assert_eq!((config.advertised_url.unwrap().as_str(), warnings), (advertised, vec![]));
+    }
+    let config = distributed("admin.listeners=HTTP://:5").unwrap().config;
+    assert_eq!(config.properties["admin.listeners"], "http://127.0.0.1:5");
+}
+
+#[test]
+fn what_has_no_effect_gets_a_warning() {
+    for line in [
+        "plugin.path=/a",
+        "producer.client.dns.lookup=x",
+        "rest.advertised.host.name=w",
+        "grup.id=a",
+    ] {
+        let warnings = distributed(line).unwrap().warnings;
+        assert!(
+            matches!(&warnings[..], [one] if one.to_string().contains("w:1: ")),
+            "{warnings:?}"
+        );
+    }
+}
+
+#[test]
+fn what_the_worker_does_anyway_passes() {
+    let lines = "security.protocol=plaintext\nssl.endpoint.identification.algorithm=\n\
+        internal.key.converter=org.apache.kafka.connect.json.JsonConverter\ninternal.key.converter.schemas.enable=false\n\
+        producer.bootstrap.servers=localhost:9092\nconnector.client.config.override.policy=All";
+    assert_eq!(distributed(lines).unwrap().warnings, []);
+}
+
+#[test]
+fn security_that_the_worker_lacks_and_wrong_values_are_refused_with_their_line() {
+    for line in [
+        "security.protocol=SASL_SSL",
+        "consumer.security.protocol=SSL",
+        "Security.Protocol=SSL",
+        "producer.sasl.jaas.config=password=s3cret",
+        "admin.ssl.key.password=s3cret",
+        "admin.listeners.https.ssl.key.password=s3cret",
+        "bootstrap.servers=SSL://a:1",
+        "listeners=http://:1,https://:2",
+        "admin.listeners=https://:2",
+        "rest.advertised.listener=HTTPS",
+        "rest.extension.classes=BasicAuthSecurityRestExtension",
+        "connector.client.config.override.policy=None",
+        "producer.bootstrap.servers=other:1",
+        "internal.value.converter.schemas.enable=true",
+        "bootstrap.servers=localhost",
+        "listeners=:8083",
+        "rest.port=80830",
+        "offset.storage.replication.factor=0",
+        "consumer.max.poll.records=many",
+        "value.converter=Xml",
+    ] {
+        let error = distributed(&format!("# first\r\n\r\n{line}")).unwrap_err();
+        let (key, _) = line.split_once('=').unwrap();
+        assert!(error.starts_with("w:3: ") && error.contains(key), "{line}: {error}");
+        assert!(!error.contains("s3cret") && !error.contains('\n'), "{error}");
+    }
+}
+
+#[test]
+fn providers_give_values_that_no_error_shows() {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("good"), "a:1").unwrap();
+    std::fs::write(dir.path().join("bad"), "s3cret").unwrap();
+    let with = |name: &str| {
+        distributed(&format!(
+            "config.providers=d\nconfig.providers.d.class=DirectoryConfigProvider\nbootstrap.servers=${{d:{}:{name}}}",
+            dir.path().display()
+        ))
+    };
+    assert_eq!(with("good").unwrap().config.bootstrap, "a:1");
+    assert!(!with("bad").unwrap_err().contains("s3cret"));
+}

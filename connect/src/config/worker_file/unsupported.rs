@@ -1,0 +1,101 @@
+//! The keys of Kafka's workers that this one does not have.
+//!
+//! A key is refused where a worker without it would be less protected than the file asks, or would read or write other data.
+//! Any other gets a warning. No message repeats a value that may be a secret.
+
+use super::keys::{BOOTSTRAP, DEFAULT_BOOTSTRAP};
+use super::listener::NO_TLS;
+use crate::config::{Config, ConfigDef, ConfigProblem};
+use crate::runtime::overrides;
+
+pub(super) const NO_CLIENT_SECURITY: &str = "this worker has neither TLS nor SASL for brokers";
+
+/// Prefixes of keys that converters, providers and the worker's topics read.
+const PASSED_ON: [&str; 4] =
+    ["key.converter.", "value.converter.", "header.converter.", "config.providers."];
+const CLIENTS: [&str; 3] = ["producer.", "consumer.", "admin."];
+
+enum Verdict {
+    /// The worker does what the key says.
+    Holds,
+    NoEffect(&'static str),
+    Refused(String),
+}
+
+/// Looks at each key that `def` does not have.
+pub(super) fn check(
+    def: &ConfigDef,
+    config: &Config,
+    problems: &mut Vec<ConfigProblem>,
+    warnings: &mut Vec<ConfigProblem>,
+) {
+    let bootstrap = config.get(BOOTSTRAP).map_or(DEFAULT_BOOTSTRAP, |servers| servers.trim());
+    for (key, value) in config.iter().filter(|(key, _)| def.key(key).is_none()) {
+        let problem = |message| ConfigProblem { key: key.clone(), message };
+        match verdict(key, value.trim(), bootstrap) {
+            Verdict::Holds => {}
+            Verdict::NoEffect(why) => warnings.push(problem(format!("{key} has no effect: {why}"))),
+            Verdict::Refused(why) => problems.push(problem(format!("{key} is refused: {why}"))),
+        }
+    }
+}
+
+fn verdict(key: &str, value: &str, bootstrap: &str) -> Verdict {
+    if PASSED_ON.iter().any(|prefix| key.starts_with(prefix)) {
+        return Verdict::Holds;
+    }
+    let only = |allowed: &[&str], why: &str| {
+        let is_allowed = allowed.iter().any(|allowed| allowed.eq_ignore_ascii_case(value));
+        if is_allowed { Verdict::Holds } else { Verdict::Refused(why.to_owned()) }
+    };
+    let lower = key.to_ascii_lowercase();
+    let name = CLIENTS.iter().find_map(|client| lower.strip_prefix(client)).unwrap_or(&lower);
+    let has = |word| name.split(['.', '_']).any(|part| part == word);
+    match name {
+        _ if name.ends_with("security.protocol") => only(&["PLAINTEXT"], NO_CLIENT_SECURITY),
+        _ if name.starts_with("listeners.https.") => only(&[""], NO_TLS),
+        _ if has("ssl") || has("sasl") || has("security") => only(&[""], NO_CLIENT_SECURITY),
+        "rest.extension.classes" => {
+            only(&[""], "this worker has no REST extensions, and so no authentication")
+        }
+        "response.http.headers.config" => {
+            only(&[""], "this worker adds no headers to its responses")
+        }
+        "connector.client.config.override.policy" => only(
+            &["All"],
+            "this worker lets connectors override every setting that its clients have",
+        ),
+        BOOTSTRAP => {
+            only(&[bootstrap], "all clients of this worker use the same bootstrap.servers")
+        }
+        "internal.key.converter" | "internal.value.converter" => only(
+            &["org.apache.kafka.connect.json.JsonConverter", "JsonConverter"],
+            "this worker keeps offsets and configurations as JSON",
+        ),
+        "internal.key.converter.schemas.enable" | "internal.value.converter.schemas.enable" => {
+            only(&["false"], "this worker keeps offsets and configurations without schemas")
+        }
+        "plugin.path" | "plugin.discovery" => {
+            Verdict::NoEffect("plugins are built into this worker")
+        }
+        _ => client_setting(key, value),
+    }
+}
+
+/// A key of the tasks' producers or consumers is checked as a connector's override of it would be.
+fn client_setting(key: &str, value: &str) -> Verdict {
+    let (client, name) = key.split_once('.').unwrap_or_default();
+    let connector = Config::from([(format!("{client}.override.{name}"), value.to_owned())]);
+    let problems = match client {
+        "producer" => overrides::producer(&Config::new(), &connector).err(),
+        "consumer" => overrides::consumer(&Config::new(), &connector).err(),
+        _ => return Verdict::NoEffect("this worker has no such setting"),
+    };
+    match problems.into_iter().flatten().next() {
+        None => Verdict::Holds,
+        Some(problem) if problem.message.starts_with("Invalid value") => {
+            Verdict::Refused(problem.message)
+        }
+        Some(_) => Verdict::NoEffect("this worker's clients have no such setting"),
+    }
+}
