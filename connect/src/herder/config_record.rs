@@ -86,6 +86,14 @@ impl ConfigRecord {
         Ok(Some(record))
     }
 
+    /// The configurations of all tasks of a connector, and the commit that puts them into effect.
+    pub(crate) fn of_tasks(name: &str, configs: Vec<Config>) -> Vec<ConfigRecord> {
+        let tasks = u32::try_from(configs.len()).unwrap_or(u32::MAX);
+        let task = |(task, config)| ConfigRecord::Task { id: TaskId::new(name, task), config };
+        let commit = ConfigRecord::Commit { name: name.to_owned(), tasks };
+        (0..tasks).zip(configs).map(task).chain([commit]).collect()
+    }
+
     /// The record's key and value.
     pub fn encode(&self) -> (String, Option<String>) {
         let properties = |config: &Config| json!({ "properties": config }).to_string();

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::config_record::ConfigRecord;
-use super::names::TargetState;
+use super::names::{TargetState, TaskId};
 use crate::config::Config;
 
 /// The committed task configurations of a connector, with the connector configuration that they were made from.
@@ -25,6 +25,14 @@ pub struct ConnectorEntry {
     pub inconsistent: bool,
 }
 
+impl ConnectorEntry {
+    /// How many tasks are to run.
+    pub fn task_count(&self) -> u32 {
+        let applied = self.applied.as_ref().filter(|_| self.target != TargetState::Stopped);
+        applied.map_or(0, |applied| u32::try_from(applied.tasks.len()).unwrap_or(u32::MAX))
+    }
+}
+
 /// All connectors.
 #[derive(Clone, Debug, Default)]
 pub struct ConfigState {
@@ -42,6 +50,13 @@ impl ConfigState {
 
     pub fn get(&self, name: &str) -> Option<&ConnectorEntry> {
         self.connectors.get(name)
+    }
+
+    /// All tasks that are to run.
+    pub fn tasks(&self) -> impl Iterator<Item = TaskId> {
+        self.connectors.iter().flat_map(|(name, entry)| {
+            (0..entry.task_count()).map(|task| TaskId::new(name, task))
+        })
     }
 
     /// Takes a record in, in the order of the topic. Restarts change no configuration.
@@ -99,7 +114,6 @@ impl ConfigState {
 
 #[cfg(test)]
 mod tests {
-    use super::super::names::TaskId;
     use super::*;
 
     fn config(value: &str) -> Config {

@@ -3,6 +3,7 @@
 use super::super::config_record::ConfigRecord;
 use super::super::names::TaskId;
 use super::super::status_record::{StatusKey, StatusRecord, TopicUse};
+use super::share::Ownership;
 use super::{Command, ConnectorRun, Epoch, Event, Machine, Phase, TaskRun};
 use crate::config::Config;
 
@@ -16,6 +17,7 @@ impl Machine {
             }
             Event::Config(record) => self.take_config(record, out),
             Event::Status(record) => self.take_status(record),
+            Event::Assigned(share) => self.ownership = Ownership::Share(share),
             Event::Replayed => self.replayed = true,
             Event::ConnectorRunning { name, epoch } => {
                 if let Some(run) = self.connector_run(&name, epoch)
@@ -92,20 +94,16 @@ impl Machine {
             run.proposed = None;
         }
         if let ConfigRecord::Connector { name, config: None } = &record {
-            let name = name.clone();
-            self.reset_topics(&name, out);
+            if self.ownership.is_leader() {
+                self.reset_topics(name, out);
+            }
         }
         self.config.apply(record);
     }
 
     fn take_status(&mut self, record: StatusRecord) {
         match record {
-            StatusRecord::Status { key, status: Some(status) } => {
-                self.reported.insert(key, status);
-            }
-            StatusRecord::Status { key, status: None } => {
-                self.reported.remove(&key);
-            }
+            StatusRecord::Status { key, status } => self.read_status(key, status),
             StatusRecord::TopicUsed(usage) => {
                 let topics = self.topics.entry(usage.connector.clone()).or_default();
                 topics.insert(usage.topic.clone(), usage);
@@ -187,12 +185,7 @@ impl Machine {
             return;
         }
         run.proposed = Some(configs.clone());
-        let tasks = u32::try_from(configs.len()).unwrap_or(u32::MAX);
-        let mut records: Vec<ConfigRecord> = (0..tasks)
-            .zip(configs)
-            .map(|(task, config)| ConfigRecord::Task { id: TaskId::new(name, task), config })
-            .collect();
-        records.push(ConfigRecord::Commit { name: name.to_owned(), tasks });
+        let records = ConfigRecord::of_tasks(name, configs);
         out.push(Command::WriteConfig { name: name.to_owned(), epoch, records });
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::super::config_record::ConfigRecord;
 use super::super::names::TaskId;
 use super::super::status_record::{StatusRecord, TopicUse};
+use super::Share;
 use crate::config::Config;
 
 pub use crate::runtime::event::{Epoch, TaskSpec};
@@ -14,10 +15,12 @@ pub use crate::runtime::event::{Epoch, TaskSpec};
 pub enum Event {
     /// A record of the config topic, in order.
     Config(ConfigRecord),
-    /// A record of the status topic that was there at the start.
+    /// A record of the status topic.
     Status(StatusRecord),
     /// All records that were in the topics at the start have been handled.
     Replayed,
+    /// The group has changed what this worker is to run.
+    Assigned(Share),
     ConnectorRunning {
         name: String,
         epoch: Epoch,

@@ -4,13 +4,15 @@
 //! [`Machine::handle`] compares the two and commands what brings them together, so the order in which things happen does
 //! not matter. Everything that runs has an epoch: an event of an epoch that is no longer there is old and says nothing.
 //!
-//! This worker owns every connector and task. In a group of workers, ownership will be one more condition of
-//! [`Machine::wanted_connector`] and [`Machine::wanted_task`].
+//! A worker without a group runs every connector and task. One in a group runs its [`Share`].
 
 mod events;
 mod message;
 mod reconcile;
 mod report;
+mod share;
+#[cfg(test)]
+mod share_tests;
 #[cfg(test)]
 mod tests;
 
@@ -19,8 +21,11 @@ use std::sync::Arc;
 
 pub use message::{Command, Epoch, Event, TaskSpec};
 
+pub use share::Share;
+
+use self::share::Ownership;
 use super::config_state::ConfigState;
-use super::names::TaskId;
+use super::names::{State, TaskId};
 use super::status_record::{Status, StatusKey, TopicUse};
 use crate::config::Config;
 
@@ -61,7 +66,10 @@ pub struct Machine {
     config: ConfigState,
     connectors: BTreeMap<String, ConnectorRun>,
     tasks: BTreeMap<TaskId, TaskRun>,
+    ownership: Ownership,
     reported: BTreeMap<StatusKey, Status>,
+    /// What runs here, and has its status from this worker.
+    written: BTreeSet<StatusKey>,
     topics: BTreeMap<String, BTreeMap<String, TopicUse>>,
     /// Connectors and tasks that a person restarts: RESTARTING until they run again.
     restarting: BTreeSet<StatusKey>,
@@ -71,13 +79,21 @@ pub struct Machine {
 }
 
 impl Machine {
+    /// The herder of a worker in a group: it runs nothing before [`Event::Assigned`].
+    pub fn in_group(worker_id: &str) -> Machine {
+        Machine { ownership: Ownership::Share(Share::default()), ..Machine::new(worker_id) }
+    }
+
+    /// The herder of a worker without a group.
     pub fn new(worker_id: &str) -> Machine {
         Machine {
             worker_id: worker_id.to_owned(),
             config: ConfigState::default(),
             connectors: BTreeMap::new(),
             tasks: BTreeMap::new(),
+            ownership: Ownership::Everything,
             reported: BTreeMap::new(),
+            written: BTreeSet::new(),
             topics: BTreeMap::new(),
             restarting: BTreeSet::new(),
             replayed: false,
@@ -129,17 +145,20 @@ impl Machine {
 
     /// Whether a connector's target state and everything of it has come to rest at STOPPED. Before the replay nothing runs.
     pub fn is_stopped(&self, name: &str) -> bool {
-        let at_rest = !self.replayed
-            || self.connectors.get(name).is_some_and(|run| run.phase == Phase::Stopped);
-        at_rest && !self.tasks.keys().any(|id| id.connector == name)
+        let status = self.status(&StatusKey::Connector(name.to_owned()));
+        let at_rest = !self.replayed || status.is_some_and(|status| status.state == State::Stopped);
+        at_rest && !self.has_tasks_running(name)
     }
 
     /// Takes an event in and says what is to be done.
     pub fn handle(&mut self, event: Event) -> Vec<Command> {
         let mut out = Vec::new();
+        let is_status = matches!(event, Event::Status(_));
         self.take_in(event, &mut out);
         if self.replayed {
-            self.reconcile(&mut out);
+            if !is_status {
+                self.reconcile(&mut out);
+            }
             self.report(&mut out);
         }
         out

@@ -12,13 +12,13 @@ use super::{Command, ConnectorRun, Epoch, Machine, Phase, TaskRun, TaskSpec};
 impl Machine {
     /// The connector as it should run on this worker.
     fn wanted_connector(&self, name: &str) -> Option<&ConnectorEntry> {
-        if self.closing { None } else { self.config.get(name) }
+        self.config.get(name).filter(|_| !self.closing && self.ownership.has_connector(name))
     }
 
     /// The task as it should run on this worker, and whether it is paused.
     fn wanted_task(&self, id: &TaskId) -> Option<(TaskSpec, bool)> {
-        let entry = self.wanted_connector(&id.connector)?;
-        if entry.target == TargetState::Stopped {
+        let entry = self.config.get(&id.connector)?;
+        if self.closing || entry.target == TargetState::Stopped || !self.ownership.has_task(id) {
             return None;
         }
         let applied = entry.applied.as_ref()?;
@@ -34,11 +34,7 @@ impl Machine {
             self.reconcile_connector(&name, out);
         }
         let mut tasks: BTreeSet<TaskId> = self.tasks.keys().cloned().collect();
-        for (name, entry) in self.config.connectors() {
-            let count = entry.applied.as_ref().map_or(0, |applied| applied.tasks.len());
-            let count = u32::try_from(count).unwrap_or(u32::MAX);
-            tasks.extend((0..count).map(|task| TaskId::new(name, task)));
-        }
+        tasks.extend(self.config.tasks().filter(|id| self.ownership.has_task(id)));
         for id in tasks {
             self.reconcile_task(&id, out);
         }

@@ -1,4 +1,7 @@
 //! The statuses of connectors and tasks, as the status topic has them.
+//!
+//! The worker that runs something writes its status, and writes it again when a former owner's comes after it. The leader
+//! corrects what workers have left behind that are no longer in the group.
 
 use std::collections::BTreeMap;
 
@@ -6,62 +9,143 @@ use super::super::names::{State, TargetState};
 use super::super::status_record::{Status, StatusKey, StatusRecord};
 use super::{Command, Machine, Phase};
 
-/// The generation of a worker that is alone; in a group it is the group's.
-const GENERATION: i32 = 1;
+/// The generation of a status that no worker has written: that of something new, which waits to be assigned.
+const NO_GENERATION: i32 = -1;
 
 impl Machine {
+    /// Takes in a status from the topic; `None` is a tombstone.
+    pub(super) fn read_status(&mut self, key: StatusKey, status: Option<Status>) {
+        if self.written.contains(&key) {
+            // This worker knows better what it runs. A later generation says that it is about to lose it.
+            let generation = self.ownership.generation();
+            let is_overwritten = status.is_none_or(|status| {
+                status.worker_id != self.worker_id && status.generation <= generation
+            });
+            if is_overwritten && self.owns(&key) && self.is_configured(&key) {
+                self.written.remove(&key);
+            }
+            return;
+        }
+        let Some(status) = status else {
+            self.reported.remove(&key);
+            return;
+        };
+        let is_late = status.state == State::Unassigned
+            && self.reported.get(&key).is_some_and(|known| {
+                known.worker_id != status.worker_id && known.generation > status.generation
+            });
+        if !is_late {
+            self.reported.insert(key, status);
+        }
+    }
+
     /// Writes the statuses that have changed.
     pub(super) fn report(&mut self, out: &mut Vec<Command>) {
-        let mut current: BTreeMap<StatusKey, (State, Option<String>)> = BTreeMap::new();
+        let running = self.states_of_runs();
+        self.written.retain(|key| running.contains_key(key));
+        let others = self.reported.iter().filter(|(key, _)| !running.contains_key(key));
+        let corrections: Vec<_> = others
+            .filter_map(|(key, status)| Some((key.clone(), self.correction(key, status)?)))
+            .collect();
+        for (key, state) in corrections {
+            let status = state.map(|state| self.own_status(state, None));
+            self.write_status(key, status, out);
+        }
+        for (key, (state, trace)) in running {
+            let known = self.reported.get(&key).filter(|_| self.written.contains(&key));
+            if !known.is_some_and(|known| known.state == state && known.trace == trace) {
+                self.written.insert(key.clone());
+                self.write_status(key, Some(self.own_status(state, trace)), out);
+            }
+        }
+        self.show_unassigned();
+    }
+
+    fn states_of_runs(&self) -> BTreeMap<StatusKey, (State, Option<String>)> {
+        let mut states = BTreeMap::new();
         for (name, run) in &self.connectors {
             let paused =
                 self.config.get(name).is_some_and(|entry| entry.target == TargetState::Paused);
             let key = StatusKey::Connector(name.clone());
-            let status = self.state_of(&key, &run.phase, paused);
-            current.insert(key, status);
+            let state = self.state_of(&key, &run.phase, paused);
+            states.insert(key, state);
         }
         for (id, run) in &self.tasks {
             let key = StatusKey::Task(id.clone());
-            let status = self.state_of(&key, &run.phase, run.paused);
-            current.insert(key, status);
+            let state = self.state_of(&key, &run.phase, run.paused);
+            states.insert(key, state);
         }
-        let gone: Vec<StatusKey> =
-            self.reported.keys().filter(|key| !current.contains_key(key)).cloned().collect();
-        for key in gone {
-            if self.closing && self.config.get(key.connector()).is_some() {
-                current.insert(key, (State::Unassigned, None));
-            } else {
-                self.reported.remove(&key);
-                out.push(Command::WriteStatus(StatusRecord::Status { key, status: None }));
-            }
+        states
+    }
+
+    /// What this worker is to write instead of the status of something that it does not run: a state, or a tombstone.
+    fn correction(&self, key: &StatusKey, status: &Status) -> Option<Option<State>> {
+        let is_own = status.worker_id == self.worker_id;
+        if !self.is_configured(key) {
+            let is_left_over = self.ownership.is_leader() && !self.runs_elsewhere(status);
+            return (is_own || is_left_over).then_some(None);
         }
-        for (key, (state, trace)) in current {
-            let (worker_id, generation) = (self.worker_id.clone(), GENERATION);
-            let status = Status { state, trace, worker_id, generation };
-            if self.reported.get(&key) != Some(&status) {
-                self.reported.insert(key.clone(), status.clone());
-                out.push(Command::WriteStatus(StatusRecord::Status { key, status: Some(status) }));
-            }
+        let is_abandoned = self.ownership.has_left(&status.worker_id)
+            && status.generation <= self.ownership.generation();
+        let is_wrong = status.state != State::Unassigned && (is_own || is_abandoned);
+        is_wrong.then_some(Some(State::Unassigned))
+    }
+
+    /// Gives a status to what has none yet, without writing it.
+    fn show_unassigned(&mut self) {
+        let connectors = self.config.connectors().keys().cloned().map(StatusKey::Connector);
+        let keys = connectors.chain(self.config.tasks().map(StatusKey::Task));
+        let unknown: Vec<_> = keys.filter(|key| !self.reported.contains_key(key)).collect();
+        for key in unknown {
+            let status = self.own_status(State::Unassigned, None);
+            self.reported.insert(key, Status { generation: NO_GENERATION, ..status });
         }
     }
 
+    fn is_configured(&self, key: &StatusKey) -> bool {
+        self.config.get(key.connector()).is_some_and(|entry| match key {
+            StatusKey::Connector(_) => true,
+            StatusKey::Task(id) => id.task < entry.task_count(),
+        })
+    }
+
+    fn runs_elsewhere(&self, status: &Status) -> bool {
+        matches!(status.state, State::Running | State::Paused | State::Restarting)
+            && status.worker_id != self.worker_id
+            && !self.ownership.has_left(&status.worker_id)
+    }
+
+    /// Whether a task of the connector has not stopped, here or on another worker.
+    pub(super) fn has_tasks_running(&self, name: &str) -> bool {
+        self.tasks.keys().any(|id| id.connector == name)
+            || self.task_statuses(name).iter().any(|(_, status)| self.runs_elsewhere(status))
+    }
+
+    fn own_status(&self, state: State, trace: Option<String>) -> Status {
+        let (worker_id, generation) = (self.worker_id.clone(), self.ownership.generation());
+        Status { state, trace, worker_id, generation }
+    }
+
+    fn write_status(&mut self, key: StatusKey, status: Option<Status>, out: &mut Vec<Command>) {
+        match &status {
+            Some(status) => self.reported.insert(key.clone(), status.clone()),
+            None => self.reported.remove(&key),
+        };
+        out.push(Command::WriteStatus(StatusRecord::Status { key, status }));
+    }
+
     fn state_of(&self, key: &StatusKey, phase: &Phase, paused: bool) -> (State, Option<String>) {
+        let unchanged = || match self.reported.get(key) {
+            Some(last) => (last.state, last.trace.clone()),
+            None => (State::Unassigned, None),
+        };
         let state = match phase {
             Phase::Failed(trace) => return (State::Failed, Some(trace.clone())),
             Phase::Starting | Phase::Stopping if self.restarting.contains(key) => State::Restarting,
             Phase::Starting => State::Unassigned,
-            // What is stopping keeps its last word until it has stopped.
-            Phase::Stopping => match self.reported.get(key) {
-                Some(last) => return (last.state, last.trace.clone()),
-                None => State::Unassigned,
-            },
-            // Once its last task has stopped, too: then its offsets may be edited.
-            Phase::Stopped if self.tasks.keys().any(|id| id.connector == key.connector()) => {
-                match self.reported.get(key) {
-                    Some(last) => return (last.state, last.trace.clone()),
-                    None => State::Unassigned,
-                }
-            }
+            Phase::Stopping => return unchanged(),
+            // STOPPED once its last task has stopped, too: then its offsets may be edited.
+            Phase::Stopped if self.has_tasks_running(key.connector()) => return unchanged(),
             Phase::Stopped => State::Stopped,
             Phase::Running if paused => State::Paused,
             Phase::Running => State::Running,

@@ -1,0 +1,87 @@
+//! Which connectors and tasks this worker is to run.
+
+use std::collections::BTreeSet;
+
+use super::super::names::TaskId;
+use super::super::status_record::StatusKey;
+use super::Machine;
+
+/// What the group has assigned to a worker. The default is nothing: the worker is in no generation.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Share {
+    pub generation: i32,
+    pub connectors: BTreeSet<String>,
+    pub tasks: BTreeSet<TaskId>,
+    /// The ids of the group's workers. Only the leader has them.
+    pub workers: Option<BTreeSet<String>>,
+}
+
+/// The generation in the statuses of a worker without a group.
+const GENERATION_WITHOUT_GROUP: i32 = 1;
+
+#[derive(Debug)]
+pub(super) enum Ownership {
+    /// The worker has no group.
+    Everything,
+    Share(Share),
+}
+
+impl Ownership {
+    pub(super) fn has_connector(&self, name: &str) -> bool {
+        match self {
+            Ownership::Everything => true,
+            Ownership::Share(share) => share.connectors.contains(name),
+        }
+    }
+
+    pub(super) fn has_task(&self, id: &TaskId) -> bool {
+        match self {
+            Ownership::Everything => true,
+            Ownership::Share(share) => share.tasks.contains(id),
+        }
+    }
+
+    pub(super) fn generation(&self) -> i32 {
+        match self {
+            Ownership::Everything => GENERATION_WITHOUT_GROUP,
+            Ownership::Share(share) => share.generation,
+        }
+    }
+
+    pub(super) fn is_leader(&self) -> bool {
+        !matches!(self, Ownership::Share(Share { workers: None, .. }))
+    }
+
+    /// Whether another worker is known to be out of the group.
+    pub(super) fn has_left(&self, worker_id: &str) -> bool {
+        match self {
+            Ownership::Everything => true,
+            Ownership::Share(share) => {
+                share.workers.as_ref().is_some_and(|workers| !workers.contains(worker_id))
+            }
+        }
+    }
+}
+
+impl Machine {
+    /// Whether a connector or task is assigned to this worker.
+    pub fn owns(&self, key: &StatusKey) -> bool {
+        match key {
+            StatusKey::Connector(name) => self.ownership.has_connector(name),
+            StatusKey::Task(id) => self.ownership.has_task(id),
+        }
+    }
+
+    /// Whether everything that is no longer assigned to this worker has stopped, so that others may start it.
+    pub fn has_released(&self) -> bool {
+        self.connectors.keys().all(|name| self.ownership.has_connector(name))
+            && self.tasks.keys().all(|id| self.ownership.has_task(id))
+    }
+
+    /// The id of the other worker that has a connector or task, as far as its status says.
+    pub fn other_owner(&self, key: &StatusKey) -> Option<&str> {
+        let status = self.status(key).filter(|status| status.worker_id != self.worker_id)?;
+        let is_assigned = status.state != super::super::names::State::Unassigned;
+        (is_assigned && !self.owns(key)).then_some(&status.worker_id)
+    }
+}

@@ -1,0 +1,93 @@
+//! Tests of a worker in a group: what it runs, and which statuses it writes.
+
+use super::super::config_record::ConfigRecord;
+use super::super::status_record::StatusRecord;
+use super::*;
+
+fn task(number: u32) -> StatusKey {
+    StatusKey::Task(TaskId::new("a", number))
+}
+
+/// The worker `w1`, which knows a connector with two tasks.
+fn worker() -> Machine {
+    let mut machine = Machine::in_group("w1");
+    let connector = ConfigRecord::Connector { name: "a".into(), config: Some(Config::new()) };
+    machine.handle(Event::Config(connector));
+    for record in ConfigRecord::of_tasks("a", vec![Config::new(); 2]) {
+        machine.handle(Event::Config(record));
+    }
+    assert_eq!(machine.handle(Event::Replayed), []);
+    machine
+}
+
+fn assigned(generation: i32, tasks: &[u32]) -> Share {
+    let tasks = tasks.iter().map(|task| TaskId::new("a", *task)).collect();
+    Share { generation, tasks, ..Share::default() }
+}
+
+/// The worker, running task 0 in generation 5, and the task's epoch.
+fn running() -> (Machine, Epoch) {
+    let mut machine = worker();
+    let commands = machine.handle(Event::Assigned(assigned(5, &[0])));
+    let [Command::StartTask { id, epoch, .. }, Command::WriteStatus(_)] = &commands[..] else {
+        panic!("{commands:?}");
+    };
+    machine.handle(Event::TaskRunning { id: id.clone(), epoch: *epoch });
+    (machine, *epoch)
+}
+
+fn status(key: StatusKey, state: State, worker: &str, generation: i32) -> StatusRecord {
+    let status = Status { state, trace: None, worker_id: worker.to_owned(), generation };
+    StatusRecord::Status { key, status: Some(status) }
+}
+
+#[test]
+fn a_revoked_task_is_released_once_it_has_stopped() {
+    let (mut machine, epoch) = running();
+    let id = TaskId::new("a", 0);
+    let commands = machine.handle(Event::Assigned(assigned(6, &[])));
+    assert_eq!(commands, [Command::StopTask { id: id.clone(), epoch }]);
+    assert!(!machine.has_released());
+    let commands = machine.handle(Event::TaskStopped { id, epoch });
+    assert_eq!(commands, [Command::WriteStatus(status(task(0), State::Unassigned, "w1", 6))]);
+    assert!(machine.has_released());
+}
+
+#[test]
+fn the_owner_writes_its_status_again_after_a_former_owners() {
+    let (mut machine, _) = running();
+    let own = status(task(0), State::Running, "w1", 5);
+    for late in [State::Unassigned, State::Running] {
+        let commands = machine.handle(Event::Status(status(task(0), late, "w2", 4)));
+        assert_eq!(commands, [Command::WriteStatus(own.clone())]);
+    }
+    assert_eq!(machine.handle(Event::Status(own)), []);
+    let successor = status(task(0), State::Running, "w2", 6);
+    assert_eq!(machine.handle(Event::Status(successor)), [], "the group has gone on");
+}
+
+#[test]
+fn a_late_status_does_not_hide_that_of_another_worker() {
+    let mut machine = worker();
+    machine.handle(Event::Status(status(task(1), State::Running, "w2", 7)));
+    machine.handle(Event::Status(status(task(1), State::Unassigned, "w3", 6)));
+    assert_eq!(machine.other_owner(&task(1)), Some("w2"));
+    machine.handle(Event::Status(status(task(1), State::Unassigned, "w2", 8)));
+    assert_eq!(machine.other_owner(&task(1)), None);
+}
+
+#[test]
+fn the_leader_corrects_what_a_lost_worker_has_left() {
+    let mut machine = worker();
+    for (number, worker) in [(0, "w2"), (1, "w3"), (2, "w3")] {
+        let record = status(task(number), State::Running, worker, 3);
+        assert_eq!(machine.handle(Event::Status(record)), []);
+    }
+    let workers = Some(["w1".to_owned(), "w2".to_owned()].into());
+    let commands = machine.handle(Event::Assigned(Share { workers, ..assigned(4, &[]) }));
+    let expected = [
+        status(task(1), State::Unassigned, "w1", 4),
+        StatusRecord::Status { key: task(2), status: None },
+    ];
+    assert_eq!(commands, expected.map(Command::WriteStatus));
+}
