@@ -3,6 +3,7 @@
 pub mod connector;
 mod connector_file;
 mod file;
+pub(crate) mod group;
 pub mod info;
 pub mod properties;
 pub mod secret;

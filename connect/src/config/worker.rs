@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::def::{ConfigDef, ConfigKey, ConfigType, Importance, Validator};
+use super::group::{GroupSettings, group_def};
 use super::{Config, ConfigProblem, Parsed};
 use crate::plugins::Plugins;
 use crate::providers::{PROVIDERS, Providers, Resolved};
@@ -73,6 +74,7 @@ pub fn worker_def() -> ConfigDef {
             Importance::Low,
             "Names of config providers. Each has a class in config.providers.NAME.class.",
         ))
+        .extend(group_def())
         .extend(rest_def())
 }
 
@@ -124,6 +126,7 @@ pub struct WorkerSettings {
     pub allowed_origins: Vec<String>,
     pub allowed_methods: Vec<String>,
     validation_timeout: Duration,
+    group: GroupSettings,
     providers: Providers,
     parsed: Parsed,
 }
@@ -153,6 +156,7 @@ impl WorkerSettings {
             allowed_origins: parsed.list(ALLOW_ORIGIN).to_vec(),
             allowed_methods: parsed.list(ALLOW_METHODS).to_vec(),
             validation_timeout: millis(VALIDATION_TIMEOUT_MS),
+            group: GroupSettings::new(&parsed)?,
             providers: Providers::default(),
             properties,
             parsed,
@@ -168,6 +172,10 @@ impl WorkerSettings {
         let settings =
             WorkerSettings::new(config).map_err(|problems| hidden.in_problems(problems))?;
         Ok(WorkerSettings { providers, ..settings })
+    }
+
+    pub(crate) fn group(&self) -> &GroupSettings {
+        &self.group
     }
 
     pub(crate) fn providers(&self) -> &Providers {

@@ -94,6 +94,10 @@ impl ConfigRecord {
         (0..tasks).zip(configs).map(task).chain([commit]).collect()
     }
 
+    pub(crate) fn into_task_config(self) -> Option<Config> {
+        if let ConfigRecord::Task { config, .. } = self { Some(config) } else { None }
+    }
+
     /// The record's key and value.
     pub fn encode(&self) -> (String, Option<String>) {
         let properties = |config: &Config| json!({ "properties": config }).to_string();

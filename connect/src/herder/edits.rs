@@ -1,24 +1,20 @@
-//! Requests that change connectors: their configurations and target states, restarts, and the topics that are noted.
+//! Requests that change connectors: their configurations and target states, and the topics that are noted.
 
-use std::time::Duration;
+use axum::http::Method;
+use serde_json::json;
 
-use tokio::sync::oneshot;
-
+use super::cluster::{Request, connector_path};
 use super::config_record::ConfigRecord;
 use super::config_state::ConnectorEntry;
 use super::error::HerderError;
-use super::executor::Message;
 use super::files::files;
 use super::info::ConnectorInfo;
 use super::machine::Event;
-use super::names::{TargetState, TaskId};
+use super::names::TargetState;
 use super::service::{Herder, Started};
 use super::validate::def_of;
 use crate::config::connector::NAME;
 use crate::config::{Config, ConfigProblem, secret};
-
-/// How long a request may wait for the config topic, as Kafka's.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// What writing a configuration did.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,7 +48,7 @@ impl Herder {
             return Err(HerderError::Forbidden("Topic tracking reset is disabled.".to_owned()));
         }
         self.entry(name)?;
-        self.send(Event::TopicsReset { name: name.to_owned() }).await
+        self.started()?.handle(Event::TopicsReset { name: name.to_owned() }).await
     }
 
     /// Writes a connector's configuration and returns when this worker acts on it; it need not run yet.
@@ -67,9 +63,40 @@ impl Herder {
         initial: Option<TargetState>,
     ) -> Result<Put, HerderError> {
         let started = self.started()?;
+        started.catch_up().await?;
+        if let Some(put) = self.put_on_leader(&started, name, &config, mode, initial).await? {
+            return Ok(put);
+        }
         self.ask_system(&started, name, config.clone(), mode).await?;
         let _one_at_a_time = started.writing.lock().await;
         self.put_alone(&started, name, config, mode, initial).await
+    }
+
+    /// Has the leader write a configuration; `None` if this worker is the leader.
+    async fn put_on_leader(
+        &self,
+        started: &Started,
+        name: &str,
+        config: &Config,
+        mode: PutMode,
+        initial: Option<TargetState>,
+    ) -> Result<Option<Put>, HerderError> {
+        if started.role.borrow().leads() {
+            return Ok(None);
+        }
+        let (config, old) = self.checked(started, name, config.clone(), mode).await?;
+        let request = if mode == PutMode::Create || (old.is_none() && initial.is_some()) {
+            let initial = initial.map(TargetState::initial_name);
+            let body = json!({ "name": name, "config": config, "initial_state": initial });
+            Request::new(Method::POST, "/connectors".to_owned()).with_body(&body)
+        } else {
+            Request::new(Method::PUT, connector_path(name, "/config")).with_body(&json!(config))
+        };
+        if !self.forwarded(request.signed(!self.checks_live)).await? {
+            return Ok(None);
+        }
+        let changed = old.as_ref().is_none_or(|old| *old.config != config);
+        Ok(Some(Put { created: old.is_none(), changed, info: self.info(name)? }))
     }
 
     /// Checks a new or changed configuration against its system. That may take long, so it comes before the lock on writing.
@@ -177,6 +204,15 @@ impl Herder {
             }
             Ok(config)
         };
+        started.catch_up().await?;
+        let old = self.entry(name)?.config;
+        let body = json!(patch.iter().cloned().collect::<std::collections::BTreeMap<_, _>>());
+        let request = Request::new(Method::PATCH, connector_path(name, "/config")).with_body(&body);
+        // Not signed: the body does not name the connector, so the signature would hold for any other.
+        if self.forwarded(request).await? {
+            let changed = self.entry(name)?.config != old;
+            return Ok(Put { created: false, changed, info: self.info(name)? });
+        }
         self.ask_system(&started, name, patched()?, PutMode::CreateOrUpdate).await?;
         let _one_at_a_time = started.writing.lock().await;
         self.put_alone(&started, name, patched()?, PutMode::CreateOrUpdate, None).await
@@ -187,6 +223,9 @@ impl Herder {
     /// # Errors
     /// When there is no such connector, or it cannot be written.
     pub async fn delete(&self, name: &str) -> Result<(), HerderError> {
+        if self.forwarded(Request::new(Method::DELETE, connector_path(name, ""))).await? {
+            return Ok(());
+        }
         let started = self.started()?;
         let _one_at_a_time = started.writing.lock().await;
         self.entry(name)?;
@@ -201,11 +240,20 @@ impl Herder {
     /// # Errors
     /// When there is no such connector, or it cannot be written.
     pub async fn set_target(&self, name: &str, target: TargetState) -> Result<(), HerderError> {
+        let verb = match target {
+            TargetState::Started => "/resume",
+            TargetState::Paused => "/pause",
+            TargetState::Stopped => "/stop",
+        };
+        if self.forwarded(Request::new(Method::PUT, connector_path(name, verb))).await? {
+            return Ok(());
+        }
         let started = self.started()?;
         let _one_at_a_time = started.writing.lock().await;
         if self.entry(name)?.target == target {
             return Ok(());
         }
+        let _no_task_configs = started.writing_tasks.lock().await;
         let mut records = Vec::new();
         if target == TargetState::Stopped {
             // As in Kafka: a stopped connector has no tasks; they are made anew when it is resumed.
@@ -231,75 +279,5 @@ impl Herder {
     /// As [`Herder::set_target`].
     pub async fn stop(&self, name: &str) -> Result<(), HerderError> {
         self.set_target(name, TargetState::Stopped).await
-    }
-
-    /// Restarts a connector, and its tasks where that is asked for (KIP-745).
-    ///
-    /// # Errors
-    /// When there is no such connector, or it cannot be written.
-    pub async fn restart(
-        &self,
-        name: &str,
-        include_tasks: bool,
-        only_failed: bool,
-    ) -> Result<(), HerderError> {
-        self.entry(name)?;
-        if !include_tasks && !only_failed {
-            return self.send(Event::RestartConnector { name: name.to_owned() }).await;
-        }
-        let name = name.to_owned();
-        let record = ConfigRecord::Restart { name, include_tasks, only_failed };
-        self.started()?.write(&[record]).await
-    }
-
-    /// Restarts one task.
-    ///
-    /// # Errors
-    /// When there is no such task.
-    pub async fn restart_task(&self, id: &TaskId) -> Result<(), HerderError> {
-        let entry = self.entry(&id.connector)?;
-        let count = entry.applied.as_ref().map_or(0, |applied| applied.tasks.len());
-        if usize::try_from(id.task).map_or(true, |task| task >= count) {
-            return Err(HerderError::NotFound(format!("Unknown task: {id}")));
-        }
-        self.send(Event::RestartTask { id: id.clone() }).await
-    }
-
-    async fn send(&self, event: Event) -> Result<(), HerderError> {
-        let started = self.started()?;
-        let sent = started.events.send(Message::Event(event)).await;
-        sent.map_err(|_| HerderError::Closed)?;
-        started.wait_until_handled().await
-    }
-}
-
-impl Started {
-    /// Writes records to the config topic and returns when the machine has taken them in.
-    async fn write(&self, records: &[ConfigRecord]) -> Result<(), HerderError> {
-        self.write_encoded(records.iter().map(ConfigRecord::encode).collect()).await?;
-        self.wait_until_handled().await
-    }
-
-    /// Writes keys and values to the config topic and returns when they are read back.
-    pub(crate) async fn write_encoded(
-        &self,
-        records: Vec<(String, Option<String>)>,
-    ) -> Result<(), HerderError> {
-        // The producer itself waits for as long as the cluster is away.
-        match tokio::time::timeout(REQUEST_TIMEOUT, self.config_log.write(records)).await {
-            Ok(written) => Ok(written?),
-            Err(_) => Err(HerderError::Timeout(
-                "Request timed out: the config topic could not be written; the request may still take effect"
-                    .to_owned(),
-            )),
-        }
-    }
-
-    /// Waits until everything that was sent to the executor before is handled.
-    async fn wait_until_handled(&self) -> Result<(), HerderError> {
-        let (done, handled) = oneshot::channel();
-        let sent = self.events.send(Message::Barrier(done)).await;
-        sent.map_err(|_| HerderError::Closed)?;
-        handled.await.map_err(|_| HerderError::Closed)
     }
 }

@@ -11,16 +11,18 @@ use protocol::Str;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
+use super::cluster::{Forward, Lease, Owner};
 use super::config_record::ConfigRecord;
 use super::connector_run::{ConnectorHandle, run_connector};
 use super::machine::{Command, Epoch, Event, Machine};
 use super::names::TaskId;
 use super::outbox::Outbox;
+use super::service::Started;
 use super::status_record::StatusRecord;
 use crate::kafka::TopicLog;
 use crate::runtime::progress::Progress;
 pub use crate::runtime::shared::Shared;
-use crate::runtime::task::{TaskStart, supervise};
+use crate::runtime::task::{TaskStart, supervise_for};
 
 /// Events that may wait for the executor; who sends more waits.
 pub const MAX_WAITING_EVENTS: usize = 1024;
@@ -68,6 +70,8 @@ pub struct Executor {
     restarts: HashMap<TaskId, CancellationToken>,
     configs: Arc<ConfigOutbox>,
     statuses: Arc<StatusOutbox>,
+    /// The worker that this executor is part of; without one it writes the config topic itself.
+    worker: Option<Arc<Started>>,
 }
 
 impl Executor {
@@ -93,7 +97,26 @@ impl Executor {
             restarts: HashMap::new(),
             configs: Arc::default(),
             statuses: Arc::default(),
+            worker: None,
         }
+    }
+
+    /// The executor of a worker. Without a status topic, statuses are only in the machine.
+    pub(crate) fn of(
+        worker: &Arc<Started>,
+        changes: watch::Sender<u64>,
+        status_topic: Option<&str>,
+    ) -> Executor {
+        let executor = Executor::new(
+            Arc::clone(&worker.shared),
+            Arc::clone(&worker.machine),
+            changes,
+            Arc::clone(&worker.progress),
+            worker.events.clone(),
+            worker.config_log.clone(),
+            status_topic.unwrap_or_default(),
+        );
+        Executor { worker: Some(Arc::clone(worker)), ..executor }
     }
 
     /// Runs until the worker is closed: after [`Event::Closing`], when everything has stopped and its status is written.
@@ -101,6 +124,7 @@ impl Executor {
         let config_writer = tokio::spawn(write_configs(
             Arc::clone(&self.configs),
             self.config_log.clone(),
+            self.worker.clone(),
             self.events.clone(),
         ));
         let status_writer = tokio::spawn(write_statuses(
@@ -189,7 +213,9 @@ impl Executor {
                 self.tasks.insert(id.clone(), TaskHandle { epoch, stop: stop.clone(), paused });
                 let events = self.events.clone();
                 let start = TaskStart { id, epoch, spec, paused: pauses, stop, progress, events };
-                tokio::spawn(supervise(Arc::clone(&self.shared), start));
+                let lease = self.worker.as_ref().map(|worker| worker.role.borrow().lease.clone());
+                let owner = Arc::new(Owner { lease: lease.unwrap_or(Lease::Unlimited) });
+                tokio::spawn(supervise_for(owner, Arc::clone(&self.shared), start));
             }
             Command::StopTask { id, epoch } => {
                 if let Some(handle) = self.tasks.get(&id).filter(|handle| handle.epoch == epoch) {
@@ -206,18 +232,29 @@ impl Executor {
     }
 
     fn put_status(&self, record: &StatusRecord) {
-        let (key, value) = record.encode();
-        self.statuses.put(key, value);
+        if !self.status_topic.is_empty() {
+            let (key, value) = record.encode();
+            self.statuses.put(key, value);
+        }
     }
 }
 
 /// Writes task configurations; those that cannot be written are asked for again.
-async fn write_configs(outbox: Arc<ConfigOutbox>, log: TopicLog, events: mpsc::Sender<Message>) {
+async fn write_configs(outbox: Arc<ConfigOutbox>, log: TopicLog, worker: Option<Arc<Started>>, events: mpsc::Sender<Message>) {
     while let Some(configs) = outbox.take().await {
         for (name, (epoch, records)) in configs {
-            let encoded = records.iter().map(ConfigRecord::encode).collect();
-            if let Err(error) = log.write(encoded).await {
-                tracing::error!(connector = %name, %error, "cannot write the task configurations");
+            let written = match &worker {
+                Some(worker) => {
+                    let configs = records.into_iter().filter_map(ConfigRecord::into_task_config);
+                    worker.put_task_configs(&name, configs.collect(), Forward::Twice).await
+                }
+                None => {
+                    let encoded = records.iter().map(ConfigRecord::encode).collect();
+                    log.write(encoded).await.map_err(Into::into)
+                }
+            };
+            if let Err(error) = written {
+                tracing::warn!(connector = %name, %error, "cannot write the task configurations; trying again");
                 tokio::time::sleep(WRITE_BACK_OFF).await;
                 let again = Event::ReconfigurationRequested { name, epoch };
                 if events.send(Message::Event(again)).await.is_err() {

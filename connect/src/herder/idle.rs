@@ -1,15 +1,39 @@
 //! Whether a connector has nothing left to do at present: what `vltava up --once` waits for.
 
+use axum::http::Method;
 use client::{OffsetSpec, TopicPartition};
 
+use super::cluster::{Forward, Request, connector_path};
 use super::error::HerderError;
 use super::info::Idle;
 use super::names::{TargetState, TaskId};
-use super::service::Herder;
+use super::service::{Herder, Started};
+use super::status_record::StatusKey;
 use crate::config::connector::{TOPICS, sink_def};
 use crate::plugins::PluginKind;
 use crate::runtime::sink_task::group_id;
 use crate::runtime::subscription;
+
+impl Started {
+    /// What a source task on this worker has left to do.
+    pub(crate) fn busy(&self, id: &TaskId) -> Option<String> {
+        let progress = self.progress.lock().get(id).cloned();
+        let Some(progress) = progress else { return Some("it is starting".to_owned()) };
+        let busy = progress.busy()?;
+        Some(self.machine.lock().note(id).map_or(busy, str::to_owned))
+    }
+
+    /// What a source task on another worker has left to do.
+    async fn busy_on(&self, worker: &str, id: &TaskId) -> Option<String> {
+        let path = connector_path(&id.connector, &format!("/tasks/{}/progress", id.task));
+        let (url, request) = (format!("http://{worker}"), Request::new(Method::GET, path));
+        let answer = self.peers.send(&url, &request, Forward::Once).await;
+        match answer.ok().flatten().as_ref().and_then(|answer| answer.get("busy")) {
+            Some(busy) => busy.as_str().map(str::to_owned),
+            None => Some(format!("the worker {worker} does not say how far task {id} has come")),
+        }
+    }
+}
 
 impl Herder {
     /// Whether a connector is through with everything that there is. The answer is of this moment: records that come
@@ -38,25 +62,22 @@ impl Herder {
         if status.type_ == PluginKind::Sink.name() {
             self.sink_idle(name).await
         } else {
-            self.source_idle(name, status.tasks.iter().map(|task| task.id))
+            self.source_idle(name, entry.task_count()).await
         }
     }
 
-    fn source_idle(
-        &self,
-        name: &str,
-        tasks: impl Iterator<Item = u32>,
-    ) -> Result<Idle, HerderError> {
+    async fn source_idle(&self, name: &str, tasks: u32) -> Result<Idle, HerderError> {
         let started = self.started()?;
-        for task in tasks {
+        for task in 0..tasks {
             let id = TaskId::new(name, task);
-            let progress = started.progress.lock().get(&id).cloned();
-            let Some(progress) = progress else {
-                return Ok(Idle::Busy("it is starting".to_owned()));
+            let key = StatusKey::Task(id.clone());
+            let other = started.machine.lock().other_owner(&key).map(str::to_owned);
+            let busy = match other {
+                Some(worker) => started.busy_on(&worker, &id).await,
+                None => started.busy(&id),
             };
-            if let Some(busy) = progress.busy() {
-                let note = started.machine.lock().note(&id).map(str::to_owned);
-                return Ok(Idle::Busy(note.unwrap_or(busy)));
+            if let Some(busy) = busy {
+                return Ok(Idle::Busy(busy));
             }
         }
         Ok(Idle::Idle)

@@ -9,12 +9,14 @@
 //! * [`machine`]: all decisions, without I/O; [`config_state`] is what the config topic says.
 //! * [`config_record`], [`status_record`]: the formats of the config and the status topic.
 //! * [`executor`], [`connector_run`]: carry out what the machine commands.
-//! * [`service`]: requests that read; [`edits`], [`offsets`]: those that change something; [`idle`]: whether work is left.
+//! * [`service`]: requests that read; [`edits`], `restarts`, [`offsets`]: those that change something; [`idle`]: whether work is left.
+//! * `cluster`: the leader, and requests that are forwarded to it.
 //! * [`validate`]: whether a configuration works; `live`: whether its system takes it; `files`: which files it may name.
 //!
 //! Invariant: a request changes nothing but the topics. What it wrote acts when it is read back, like everything that
 //! another worker wrote.
 
+pub(crate) mod cluster;
 pub mod config_record;
 pub mod config_state;
 pub mod connector_run;
@@ -29,6 +31,7 @@ pub mod machine;
 pub mod names;
 pub mod offsets;
 pub mod outbox;
+mod restarts;
 pub mod service;
 pub mod status_record;
 mod task_events;

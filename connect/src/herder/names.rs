@@ -29,6 +29,11 @@ impl TargetState {
             .find(|state| state.name() == word)
     }
 
+    /// The word for `initial_state` of a request.
+    pub(super) fn initial_name(self) -> &'static str {
+        if self == TargetState::Started { "RUNNING" } else { self.name() }
+    }
+
     /// Reads `initial_state` of a request: `RUNNING`, `PAUSED` or `STOPPED`, in any case.
     pub fn parse_initial(word: &str) -> Option<TargetState> {
         match word.to_ascii_uppercase().as_str() {

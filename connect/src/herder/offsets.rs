@@ -5,11 +5,13 @@
 
 use std::time::Duration;
 
+use axum::http::Method;
 use client::OffsetSpec;
 use protocol::Str;
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 
+use super::cluster::{Request, connector_path};
 use super::error::HerderError;
 use super::names::TargetState;
 use super::service::{Herder, Started};
@@ -68,6 +70,10 @@ impl Herder {
         name: &str,
         offsets: Vec<ConnectorOffset>,
     ) -> Result<(), HerderError> {
+        let request = Request::new(Method::PATCH, connector_path(name, "/offsets"));
+        if self.forwarded(request.with_body(&json!({ "offsets": offsets }))).await? {
+            return Ok(());
+        }
         let started = self.started()?;
         let _one_at_a_time = started.writing.lock().await;
         let config = self.stopped_config(name, &started).await?;
@@ -98,6 +104,9 @@ impl Herder {
     /// # Errors
     /// As [`Herder::alter_offsets`].
     pub async fn reset_offsets(&self, name: &str) -> Result<(), HerderError> {
+        if self.forwarded(Request::new(Method::DELETE, connector_path(name, "/offsets"))).await? {
+            return Ok(());
+        }
         let started = self.started()?;
         let entry = self.entry(name)?;
         if self.type_of(&entry.config) != PluginKind::Sink.name() {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
 
+use super::cluster::{Forward, Peers, Request, Role};
 use super::config_state::ConnectorEntry;
 use super::error::HerderError;
 use super::executor::{Message, ProgressMap, Shared};
@@ -30,6 +31,10 @@ pub(crate) struct Started {
     pub config_log: TopicLog,
     /// One request at a time changes configurations: what it checked must still hold when it writes.
     pub writing: tokio::sync::Mutex<()>,
+    /// The task configurations of one connector and their commit must not be mixed with another set of them.
+    pub writing_tasks: tokio::sync::Mutex<()>,
+    pub role: watch::Sender<Role>,
+    pub peers: Peers,
     pub skipped: Skipped,
     pub cluster_id: String,
 }
@@ -38,8 +43,6 @@ pub(crate) struct Started {
 #[derive(Clone, Debug)]
 pub(crate) enum Phase {
     Starting(String),
-    /// Another worker runs the connectors; this one is well, and takes over when that one ends.
-    StandsBy(String),
     Started(Arc<Started>),
     Closed,
 }
@@ -56,13 +59,15 @@ pub struct Herder {
     /// Whether configurations that are written through this handle are checked against their systems first.
     pub(crate) checks_live: bool,
     pub(crate) live_checks: Arc<tokio::sync::Semaphore>,
+    /// How often requests through this handle may be passed on to another worker.
+    pub(crate) forward: Forward,
 }
 
 impl Herder {
     pub(crate) fn started(&self) -> Result<Arc<Started>, HerderError> {
         match &*self.phase.borrow() {
             Phase::Started(started) => Ok(Arc::clone(started)),
-            Phase::Starting(why) | Phase::StandsBy(why) => Err(HerderError::Starting(why.clone())),
+            Phase::Starting(why) => Err(HerderError::Starting(why.clone())),
             Phase::Closed => Err(HerderError::Closed),
         }
     }
@@ -78,8 +83,9 @@ impl Herder {
         self.started().map(|_| ())
     }
 
-    pub(crate) fn stands_by(&self) -> bool {
-        matches!(*self.phase.borrow(), Phase::StandsBy(_))
+    /// Has the leader carry out a request. False if this worker is the leader, and has to do it itself.
+    pub(super) async fn forwarded(&self, request: Request) -> Result<bool, HerderError> {
+        self.started()?.forward_to_leader(&request, self.forward).await
     }
 
     /// Counts everything that happens to connectors and tasks: wait for a change, then look again.

@@ -5,13 +5,15 @@ use std::collections::HashMap;
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, Query, RawQuery, State};
-use axum::http::{StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Map, Value, json};
 
+use super::internal::{Forwarding, for_sender};
 use super::{RestError, body};
 use crate::config::Config;
 use crate::config::connector::NAME;
+use crate::herder::cluster::connector_path;
 use crate::herder::{
     ConnectorInfo, ConnectorStatus, Herder, Put, PutMode, TargetState, TaskId, TaskInfo, TaskState,
 };
@@ -46,7 +48,8 @@ pub(super) async fn list(
 }
 
 /// `{"name":…,"config":{…},"initial_state":"RUNNING"}`.
-pub(super) async fn create(State(herder): State<Herder>, body: Bytes) -> Result<Response> {
+pub(super) async fn create(Forwarding(herder): Forwarding, headers: HeaderMap, body: Bytes) -> Result<Response> {
+    let herder = for_sender(herder, &headers, &body);
     let mut request = body::object(&body)?;
     let config = match request.remove("config") {
         Some(Value::Object(config)) => body::config(config)?,
@@ -76,22 +79,8 @@ pub(super) async fn create(State(herder): State<Herder>, body: Bytes) -> Result<
 }
 
 fn created(info: &ConnectorInfo) -> Response {
-    let location = format!("/connectors/{}", escape(&info.name));
+    let location = connector_path(&info.name, "");
     (StatusCode::CREATED, [(header::LOCATION, location)], Json(info)).into_response()
-}
-
-/// A name as a segment of a path.
-fn escape(name: &str) -> String {
-    let mut escaped = String::with_capacity(name.len());
-    for byte in name.bytes() {
-        match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'~' => {
-                escaped.push(char::from(byte));
-            }
-            other => escaped.push_str(&format!("%{other:02X}")),
-        }
-    }
-    escaped
 }
 
 pub(super) async fn info(
@@ -109,16 +98,18 @@ pub(super) async fn config(
 }
 
 pub(super) async fn put_config(
-    State(herder): State<Herder>,
+    Forwarding(herder): Forwarding,
     Path(name): Path<String>,
+    headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response> {
+    let herder = for_sender(herder, &headers, &body);
     let config = body::config(body::object(&body)?)?;
     Ok(written(herder.put_config(&name, config, PutMode::CreateOrUpdate, None).await?))
 }
 
 pub(super) async fn patch_config(
-    State(herder): State<Herder>,
+    Forwarding(herder): Forwarding,
     Path(name): Path<String>,
     body: Bytes,
 ) -> Result<Response> {
@@ -131,7 +122,7 @@ fn written(put: Put) -> Response {
 }
 
 pub(super) async fn delete(
-    State(herder): State<Herder>,
+    Forwarding(herder): Forwarding,
     Path(name): Path<String>,
 ) -> Result<StatusCode> {
     herder.delete(&name).await?;
@@ -178,7 +169,7 @@ pub(super) async fn task_status(
 }
 
 pub(super) async fn restart_task(
-    State(herder): State<Herder>,
+    Forwarding(herder): Forwarding,
     Path((name, task)): Path<(String, String)>,
 ) -> Result<StatusCode> {
     herder.restart_task(&task_id(&name, &task)?).await?;
@@ -186,7 +177,7 @@ pub(super) async fn restart_task(
 }
 
 pub(super) async fn restart(
-    State(herder): State<Herder>,
+    Forwarding(herder): Forwarding,
     Path(name): Path<String>,
     Query(query): Query<HashMap<String, String>>,
 ) -> Result<Response> {
@@ -200,7 +191,7 @@ pub(super) async fn restart(
 }
 
 pub(super) async fn pause(
-    State(herder): State<Herder>,
+    Forwarding(herder): Forwarding,
     Path(name): Path<String>,
 ) -> Result<StatusCode> {
     herder.pause(&name).await?;
@@ -208,7 +199,7 @@ pub(super) async fn pause(
 }
 
 pub(super) async fn resume(
-    State(herder): State<Herder>,
+    Forwarding(herder): Forwarding,
     Path(name): Path<String>,
 ) -> Result<StatusCode> {
     herder.resume(&name).await?;
@@ -216,7 +207,7 @@ pub(super) async fn resume(
 }
 
 pub(super) async fn stop(
-    State(herder): State<Herder>,
+    Forwarding(herder): Forwarding,
     Path(name): Path<String>,
 ) -> Result<StatusCode> {
     herder.stop(&name).await?;
@@ -239,15 +230,4 @@ pub(super) async fn reset_topics(
 ) -> Result<StatusCode> {
     herder.reset_topics(&name).await?;
     Ok(StatusCode::ACCEPTED)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn names_are_escaped_in_locations() {
-        assert_eq!(escape("my-source_1.a"), "my-source_1.a");
-        assert_eq!(escape("a b/č"), "a%20b%2F%C4%8D");
-    }
 }

@@ -7,6 +7,7 @@ mod body;
 mod connectors;
 mod error;
 mod guard;
+mod internal;
 mod loggers;
 mod offsets;
 mod plugins;
@@ -50,7 +51,8 @@ fn connectors() -> Router<Herder> {
             get(connectors::config).put(connectors::put_config).patch(connectors::patch_config),
         )
         .route("/connectors/{name}/status", get(connectors::status))
-        .route("/connectors/{name}/tasks", get(connectors::tasks))
+        .route("/connectors/{name}/tasks", get(connectors::tasks).post(internal::put_task_configs))
+        .route("/connectors/{name}/tasks/{task}/progress", get(internal::progress))
         .route("/connectors/{name}/tasks-config", get(connectors::tasks_config))
         .route("/connectors/{name}/tasks/{task}/status", get(connectors::task_status))
         .route("/connectors/{name}/tasks/{task}/restart", post(connectors::restart_task))

@@ -5,6 +5,7 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use serde_json::{Value, json};
 
+use super::internal::Forwarding;
 use super::{RestError, body};
 use crate::api::OffsetMap;
 use crate::herder::{ConnectorOffset, Herder};
@@ -17,7 +18,7 @@ pub(super) async fn list(
 }
 
 pub(super) async fn alter(
-    State(herder): State<Herder>,
+    Forwarding(herder): Forwarding,
     Path(name): Path<String>,
     body: Bytes,
 ) -> Result<Json<Value>, RestError> {
@@ -32,7 +33,7 @@ pub(super) async fn alter(
 }
 
 pub(super) async fn reset(
-    State(herder): State<Herder>,
+    Forwarding(herder): Forwarding,
     Path(name): Path<String>,
 ) -> Result<Json<Value>, RestError> {
     herder.reset_offsets(&name).await?;

@@ -21,8 +21,7 @@ pub(super) async fn root(State(herder): State<Herder>) -> Result<Json<Value>, Re
     })))
 }
 
-/// `WorkerStatus` (KIP-1017). A worker that stands by is healthy: a rolling update ends the old worker only when the new
-/// one is.
+/// `WorkerStatus` (KIP-1017).
 pub(super) async fn health(State(herder): State<Herder>) -> (StatusCode, Json<Value>) {
     let (code, status, message) = match herder.cluster_id() {
         Ok(_) => (
@@ -30,14 +29,13 @@ pub(super) async fn health(State(herder): State<Herder>) -> (StatusCode, Json<Va
             "healthy",
             "Worker has completed startup and is ready to handle requests.".to_owned(),
         ),
-        Err(HerderError::Starting(why)) if herder.stands_by() => (StatusCode::OK, "healthy", why),
         Err(HerderError::Starting(why)) => (StatusCode::SERVICE_UNAVAILABLE, "starting", why),
         Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, "unhealthy", error.to_string()),
     };
     (code, Json(json!({ "status": status, "message": message })))
 }
 
-/// Empty while the worker has not started, and while it stands by: monitoring shall not take that for a failure.
+/// Empty while the worker has not started: monitoring shall not take that for a failure.
 pub(super) async fn metrics(State(herder): State<Herder>) -> impl IntoResponse {
     const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
     let text = herder.metrics().unwrap_or_else(|_| "# EOF\n".to_owned());

@@ -1,0 +1,103 @@
+//! The keys of a worker that say how it works with the others of its group (Kafka's `DistributedConfig`).
+
+use std::time::Duration;
+
+use super::def::{ConfigDef, ConfigKey, ConfigType, Importance, Validator};
+use super::{ConfigProblem, Parsed};
+
+const PROTOCOL: &str = "connect.protocol";
+const SESSION_TIMEOUT_MS: &str = "session.timeout.ms";
+const HEARTBEAT_INTERVAL_MS: &str = "heartbeat.interval.ms";
+const REBALANCE_TIMEOUT_MS: &str = "rebalance.timeout.ms";
+const MAX_DELAY_MS: &str = "scheduled.rebalance.max.delay.ms";
+const SYNC_TIMEOUT_MS: &str = "worker.sync.timeout.ms";
+const KEY_TTL_MS: &str = "inter.worker.key.ttl.ms";
+
+const PROTOCOLS: [&str; 3] = ["eager", "compatible", "sessioned"];
+
+pub(super) fn group_def() -> ConfigDef {
+    let millis = |name, default: &str, least, doc: &str| {
+        let key = ConfigKey::with_default(name, ConfigType::Int, default);
+        key.doc(Importance::Low, doc).check(Validator::at_least(least))
+    };
+    ConfigDef::new()
+        .define(ConfigKey::with_default(PROTOCOL, ConfigType::String, "sessioned").doc(
+            Importance::Low,
+            "The newest protocol that the worker offers its group: eager, compatible or sessioned.",
+        ))
+        .define(millis(
+            SESSION_TIMEOUT_MS,
+            "10000",
+            1,
+            "How long the group waits for a worker that sends no heartbeats, in milliseconds.",
+        ))
+        .define(millis(
+            HEARTBEAT_INTERVAL_MS,
+            "1000",
+            1,
+            "How often the worker sends a heartbeat, in milliseconds. Kafka's default is 3000.",
+        ))
+        .define(millis(
+            REBALANCE_TIMEOUT_MS,
+            "60000",
+            1,
+            "How long a rebalance waits for a worker to stop what was revoked and join again, in milliseconds.",
+        ))
+        .define(millis(
+            MAX_DELAY_MS,
+            "0",
+            0,
+            "How long the connectors and tasks of a lost worker wait for it to return, in milliseconds. Kafka's default \
+             is 300000.",
+        ))
+        .define(millis(
+            SYNC_TIMEOUT_MS,
+            "3000",
+            1,
+            "How long the worker may take to read the config topic to its end in a rebalance, in milliseconds.",
+        ))
+        .define(millis(
+            KEY_TTL_MS,
+            "3600000",
+            0,
+            "How long workers sign their requests to each other with one key, in milliseconds; 0 is for ever.",
+        ))
+}
+
+/// What a worker's membership of its group needs.
+#[derive(Clone, Debug)]
+pub(crate) struct GroupSettings {
+    /// One of [`PROTOCOLS`].
+    pub(crate) protocol: String,
+    pub(crate) session_timeout_ms: u32,
+    pub(crate) heartbeat_interval_ms: u32,
+    pub(crate) rebalance_timeout_ms: u32,
+    pub(crate) max_delay: Duration,
+    pub(crate) sync_timeout: Duration,
+    pub(crate) key_ttl_ms: i64,
+}
+
+impl GroupSettings {
+    pub(super) fn new(parsed: &Parsed) -> Result<GroupSettings, Vec<ConfigProblem>> {
+        let millis = |key| parsed.int(key).and_then(|ms| u32::try_from(ms).ok()).unwrap_or(0);
+        let settings = GroupSettings {
+            protocol: parsed.text(PROTOCOL).unwrap_or_default().to_ascii_lowercase(),
+            session_timeout_ms: millis(SESSION_TIMEOUT_MS),
+            heartbeat_interval_ms: millis(HEARTBEAT_INTERVAL_MS),
+            rebalance_timeout_ms: millis(REBALANCE_TIMEOUT_MS),
+            max_delay: Duration::from_millis(millis(MAX_DELAY_MS).into()),
+            sync_timeout: Duration::from_millis(millis(SYNC_TIMEOUT_MS).into()),
+            key_ttl_ms: millis(KEY_TTL_MS).into(),
+        };
+        let refuse = |key: &str, why: &str| {
+            Err(vec![ConfigProblem { key: key.to_owned(), message: format!("{key} {why}") }])
+        };
+        if !PROTOCOLS.contains(&settings.protocol.as_str()) {
+            return refuse(PROTOCOL, "must be eager, compatible or sessioned");
+        }
+        if settings.heartbeat_interval_ms > settings.session_timeout_ms / 2 {
+            return refuse(HEARTBEAT_INTERVAL_MS, "must be at most half of session.timeout.ms");
+        }
+        Ok(settings)
+    }
+}

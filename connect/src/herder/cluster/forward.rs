@@ -1,0 +1,184 @@
+//! Requests that another worker has to answer: the leader, or the owner of a connector or task.
+
+use std::time::Duration;
+
+use axum::http::{Method, StatusCode, header};
+use serde_json::Value as Json;
+use tokio::time::{Instant, timeout_at};
+
+use super::{Leader, SessionKeys};
+use crate::herder::HerderError;
+use crate::herder::service::Started;
+
+/// How long a request waits for a rebalance to end.
+pub(crate) const REBALANCE_WAIT: Duration = Duration::from_secs(10);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+const MAX_ANSWER_BYTES: usize = 8 << 20;
+
+/// Kafka's query parameter `forward`: a request is passed on twice at most.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Forward {
+    #[default]
+    Twice,
+    Once,
+    Never,
+}
+
+/// A request of the REST API.
+#[derive(Debug)]
+pub(crate) struct Request {
+    method: Method,
+    /// With its query.
+    path: String,
+    body: Vec<u8>,
+    is_signed: bool,
+}
+
+impl Request {
+    pub(crate) fn new(method: Method, path: String) -> Request {
+        Request { method, path, body: Vec::new(), is_signed: false }
+    }
+
+    pub(crate) fn with_body(self, body: &Json) -> Request {
+        Request { body: body.to_string().into_bytes(), ..self }
+    }
+
+    /// Whether the worker vouches for the request with the session key.
+    pub(crate) fn signed(self, is_signed: bool) -> Request {
+        Request { is_signed, ..self }
+    }
+}
+
+/// `/connectors/{name}`, followed by `rest`.
+pub(crate) fn connector_path(name: &str, rest: &str) -> String {
+    let escape = |byte: u8| match byte {
+        b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'~' => {
+            char::from(byte).to_string()
+        }
+        other => format!("%{other:02X}"),
+    };
+    format!("/connectors/{}{rest}", name.bytes().map(escape).collect::<String>())
+}
+
+pub(crate) fn rebalancing() -> HerderError {
+    HerderError::Conflict("The workers are rebalancing; send the request again".to_owned())
+}
+
+/// The way to other workers.
+#[derive(Debug, Default)]
+pub(crate) struct Peers {
+    pub(crate) keys: SessionKeys,
+    http: tokio::sync::OnceCell<reqwest::Client>,
+}
+
+impl Peers {
+    pub(crate) fn new(keys: SessionKeys) -> Peers {
+        Peers { keys, ..Peers::default() }
+    }
+
+    /// The answer of the worker at `url`; `None` if the request has not reached it.
+    pub(crate) async fn send(
+        &self,
+        url: &str,
+        request: &Request,
+        forward: Forward,
+    ) -> Result<Option<Json>, HerderError> {
+        let again = match forward {
+            Forward::Never => return Err(rebalancing()),
+            left => left == Forward::Twice,
+        };
+        let failed = |error: reqwest::Error| {
+            let error = error.without_url();
+            HerderError::Timeout(format!("The worker {url} has not answered the request: {error}"))
+        };
+        let http = self.http.get_or_try_init(|| async { http_client() }).await.map_err(failed)?;
+        let separator = if request.path.contains('?') { '&' } else { '?' };
+        let target =
+            format!("{}{}{separator}forward={again}", url.trim_end_matches('/'), request.path);
+        let signature = self.keys.sign(&request.body).filter(|_| request.is_signed);
+        let mut builder = http.request(request.method.clone(), target);
+        for (name, value) in signature.into_iter().flat_map(|signature| signature.headers()) {
+            builder = builder.header(name, value);
+        }
+        let builder = builder.header(header::CONTENT_TYPE, "application/json");
+        let mut response = match builder.body(request.body.clone()).send().await {
+            Err(error) if error.is_connect() => return Ok(None),
+            sent => sent.map_err(failed)?,
+        };
+        let mut body = Vec::new();
+        while body.len() <= MAX_ANSWER_BYTES
+            && let Some(chunk) = response.chunk().await.map_err(failed)?
+        {
+            body.extend_from_slice(&chunk);
+        }
+        outcome(response.status(), serde_json::from_slice(&body).unwrap_or_default()).map(Some)
+    }
+}
+
+/// Without idle connections: a request that fails on one may or may not have arrived.
+fn http_client() -> reqwest::Result<reqwest::Client> {
+    reqwest::Client::builder()
+        .no_proxy()
+        .redirect(reqwest::redirect::Policy::none())
+        .pool_max_idle_per_host(0)
+        .connect_timeout(CONNECT_TIMEOUT)
+        .timeout(super::writes::REQUEST_TIMEOUT)
+        .build()
+}
+
+fn outcome(status: StatusCode, body: Json) -> Result<Json, HerderError> {
+    if status.is_success() {
+        return Ok(body);
+    }
+    let message = body.get("message").and_then(Json::as_str);
+    let message = message.map_or_else(|| format!("Another worker answers {status}"), str::to_owned);
+    Err(match status {
+        StatusCode::BAD_REQUEST => HerderError::BadRequest(message),
+        StatusCode::FORBIDDEN => HerderError::Forbidden(message),
+        StatusCode::NOT_FOUND => HerderError::NotFound(message),
+        StatusCode::CONFLICT => HerderError::Conflict(message),
+        StatusCode::SERVICE_UNAVAILABLE => HerderError::Starting(message),
+        _ => HerderError::Timeout(message),
+    })
+}
+
+impl Started {
+    /// Has the leader carry out a request, and waits until this worker knows what it wrote. False if this worker is the leader:
+    /// then nothing was done.
+    pub(crate) async fn forward_to_leader(
+        &self,
+        request: &Request,
+        forward: Forward,
+    ) -> Result<bool, HerderError> {
+        let deadline = Instant::now() + REBALANCE_WAIT;
+        let mut roles = self.role.subscribe();
+        loop {
+            let role = roles.borrow_and_update().clone();
+            if role.leads() {
+                return Ok(false);
+            }
+            if let Leader::At(url) = &role.leader {
+                let answer = tokio::select! {
+                    answer = self.peers.send(url, request, forward) => answer?,
+                    _ = roles.wait_for(|now| now.leader != role.leader) => return Err(rebalancing()),
+                };
+                if answer.is_some() {
+                    self.read_configs().await?;
+                    return Ok(true);
+                }
+            }
+            timeout_at(deadline, roles.changed()).await.map_err(|_| rebalancing())?.ok();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_escaped_in_paths() {
+        assert_eq!(connector_path("my-source_1.a", ""), "/connectors/my-source_1.a");
+        assert_eq!(connector_path("a b/č", "/stop"), "/connectors/a%20b%2F%C4%8D/stop");
+    }
+}

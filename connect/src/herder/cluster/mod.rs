@@ -1,0 +1,18 @@
+//! What the herder does because there are other workers: only the leader writes the config topic, and the others ask it to.
+//!
+//! * `role`: who leads, and until when this worker may run anything.
+//! * `forward`: requests to other workers.
+//! * `session_key`: the key with which workers sign them.
+//! * `writes`: reading the config topic to its end, and writing it.
+//! * `owner`: what a running task asks its worker.
+
+mod forward;
+mod owner;
+mod role;
+mod session_key;
+mod writes;
+
+pub(crate) use forward::{Forward, Peers, REBALANCE_WAIT, Request, connector_path, rebalancing};
+pub(crate) use owner::Owner;
+pub(crate) use role::{Leader, Lease, Role};
+pub(crate) use session_key::{SessionKeys, Signature};
