@@ -15,7 +15,7 @@
 //! * [`loggers`]: the levels of the process's loggers.
 //! * [`rest`]: the REST API of Kafka Connect 4.x.
 //! * `metrics`: what monitoring reads.
-//! * `membership`: which worker of a group runs the connectors.
+//! * `membership`: which connectors and tasks of its group a worker runs.
 //! * [`worker`], `life`, `start`: puts it all together.
 //!
 //! Invariants:
@@ -41,7 +41,6 @@ mod providers;
 pub mod rest;
 pub mod runtime;
 mod start;
-mod task_id;
 mod transforms;
 pub mod worker;
 

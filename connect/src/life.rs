@@ -1,18 +1,21 @@
-//! The life of a worker: it joins its group, and runs the connectors for as long as the group wants it to.
+//! The life of a worker in a group: it reads its topics, joins, runs what it is assigned, and leaves.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use client::{Client, ClientConfig, Producer};
-use tokio::sync::{mpsc, watch};
-use tokio::task::JoinHandle;
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::config::WorkerSettings;
-use crate::herder::executor::Message;
-use crate::herder::machine::Event;
-use crate::herder::service::Phase;
-use crate::membership::{Membership, Place};
+use crate::herder::cluster::Role;
+use crate::herder::machine::{Event, Machine, Share};
+use crate::herder::service::{Phase, Started};
+use crate::kafka::topic_log::Reader;
+use crate::kafka::{OffsetStore, StoreError, TopicLog, TopicSpec};
+use crate::membership::{Admission, Membership, Names, OwnGroup};
 use crate::runtime::overrides;
+use crate::start::{Assembly, Running, Stores};
 use crate::worker::WorkerConfig;
 
 /// How long to wait before a start that failed (no broker yet) is tried again.
@@ -21,30 +24,12 @@ const START_BACK_OFF: Duration = Duration::from_secs(1);
 /// How long the last records may take to be written when the worker ends: its brokers may be away.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What a worker does in its place in the group.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Duty {
-    /// It runs the connectors; while the group has not answered, it reads their topics.
-    Run,
-    /// Another worker runs them. With the reason for people, as below.
-    StandBy(String),
-    /// The group has refused it, and may think better of it.
-    AskAgain(String),
-    /// Its name is taken: it joins under another one.
-    JoinAnew,
-}
-
-/// An executor that runs, and the way to it.
-pub(crate) type Running = (mpsc::Sender<Message>, JoinHandle<()>);
-
-/// What a worker does from its start to its end.
+/// What a worker has from its start to its end.
 pub(crate) struct Life {
     pub(crate) config: WorkerConfig,
     pub(crate) settings: WorkerSettings,
     pub(crate) client_config: ClientConfig,
-    pub(crate) worker_id: String,
-    /// The worker's name in its group.
-    pub(crate) instance: String,
+    pub(crate) names: Names,
     pub(crate) phase: watch::Sender<Phase>,
     pub(crate) changes: watch::Sender<u64>,
     /// Cancelled once connectors may run.
@@ -52,132 +37,152 @@ pub(crate) struct Life {
 }
 
 impl Life {
-    pub(crate) async fn run(self, stop: CancellationToken) {
+    pub(crate) async fn run_in_group(self, stop: CancellationToken) {
         let client = Client::new(self.client_config.clone());
-        let mut membership = self.join(&client, self.instance.clone());
-        while !stop.is_cancelled() {
-            let producer = Producer::new(&client, overrides::patient_producer());
-            if let Some((events, executor)) =
-                self.start(&client, &producer, &membership, &stop).await
-            {
-                let mut place = membership.place();
-                tokio::select! {
-                    () = stop.cancelled() => {}
-                    _ = place.wait_for(|place| self.duty(place) != Duty::Run) => {
-                        tracing::error!("another Connect worker runs the connectors of this group now; stopping them");
-                    }
-                }
-                // It has ended already only when it has failed.
-                let _ = events.send(Message::Event(Event::Closing)).await;
-                if let Err(error) = executor.await {
-                    tracing::error!(%error, "the herder ended badly");
-                }
-            }
-            if stop.is_cancelled() {
-                tokio::join!(close(&producer), membership.leave());
-                break;
-            }
-            let why = "Worker is still starting up: another one runs the connectors.".to_owned();
-            self.phase.send_replace(Phase::Starting(why));
-            close(&producer).await;
-            let duty = self.duty(&membership.place().borrow());
-            if duty == Duty::JoinAnew {
-                // To take the name back would only go on for ever.
-                let other = format!("{}-{:016x}", self.instance, fastrand::u64(..));
-                membership = self.join(&client, other);
-            }
-        }
+        let producer = Producer::new(&client, overrides::patient_producer());
+        let own_group = OwnGroup::new(&self.config);
+        let started = self.keep_trying(|| self.start(&client, &producer, &own_group));
+        let membership = match stop.run_until_cancelled(started).await {
+            Some(running) => self.serve(running, &own_group, &stop).await,
+            None => None,
+        };
         self.phase.send_replace(Phase::Closed);
-        membership.leave().await;
+        let left = async {
+            if let Some(membership) = membership {
+                membership.leave().await;
+            }
+        };
+        tokio::join!(close(&producer), left);
     }
 
-    fn join(&self, client: &Client, instance: String) -> Membership {
-        let WorkerConfig { group_id, config_topic, .. } = &self.config;
-        Membership::join(client, group_id, &self.worker_id, instance, config_topic)
+    /// Repeats a step of the start until it succeeds, and shows why it has not.
+    pub(crate) async fn keep_trying<T, E: ToString, F: Future<Output = Result<T, E>>>(
+        &self,
+        step: impl Fn() -> F,
+    ) -> T {
+        loop {
+            match step().await {
+                Ok(done) => return done,
+                Err(error) => self.show_waiting(&error.to_string()),
+            }
+            tokio::time::sleep(START_BACK_OFF).await;
+        }
     }
 
-    /// Starts the executor, however often it takes; none when the worker is stopped, or has lost its name in the group.
+    fn show_waiting(&self, why: &str) {
+        tracing::warn!(why, "the worker does not run connectors yet; trying again");
+        if !matches!(*self.phase.borrow(), Phase::Started(_)) {
+            self.phase.send_replace(Phase::Starting(format!("Worker is still starting up: {why}")));
+        }
+    }
+
+    /// Reads the three topics and starts the executor.
     async fn start(
         &self,
         client: &Client,
         producer: &Producer,
-        membership: &Membership,
-        stop: &CancellationToken,
-    ) -> Option<Running> {
-        let mut place = membership.place();
-        let mut levels = None;
-        loop {
-            let duty = self.duty(&place.borrow_and_update());
-            let why = match &duty {
-                Duty::JoinAnew => return None,
-                Duty::StandBy(why) | Duty::AskAgain(why) => why.clone(),
-                Duty::Run => {
-                    let attempt = tokio::select! {
-                        () = stop.cancelled() => return None,
-                        attempt = self.start_once(client, producer, membership) => attempt,
-                    };
-                    match attempt {
-                        Ok(Some(running)) => return Some(running),
-                        // The group has decided otherwise meanwhile.
-                        Ok(None) => continue,
-                        Err(error) => error.to_string(),
-                    }
-                }
-            };
-            self.show_waiting(&duty, &why);
-            if matches!(duty, Duty::StandBy(_)) && levels.is_none() {
-                levels = tokio::select! {
-                    () = stop.cancelled() => return None,
-                    // One that fails is tried again.
-                    log = self.follow_levels(client, producer) => log.ok(),
-                };
-            }
-            tokio::select! {
-                () = stop.cancelled() => return None,
-                _ = place.changed() => {}
-                () = tokio::time::sleep(START_BACK_OFF) => {
-                    if let Duty::AskAgain(_) = duty {
-                        membership.try_again();
-                    }
-                }
-            }
-        }
-    }
-
-    /// Shows why the worker does not run connectors yet.
-    fn show_waiting(&self, duty: &Duty, why: &str) {
-        let phase = if let Duty::StandBy(_) = duty {
-            Phase::StandsBy(format!("Worker stands by: {why}"))
-        } else {
-            Phase::Starting(format!("Worker is still starting up: {why}"))
+        own_group: &OwnGroup,
+    ) -> Result<Running, StoreError> {
+        let config = &self.config;
+        let cluster_id = client.admin().describe_cluster().await?.cluster_id.unwrap_or_default();
+        let spec = |name, partitions| TopicSpec::internal(name, partitions, config.replication_factor);
+        let machine = Machine::in_group(self.names.worker_id());
+        let mut assembly = Assembly::new(machine, Role::not_joined());
+        let skipped = assembly.skipped.of(&config.offset_topic);
+        let of_statuses = assembly.status_reader(&config.status_topic);
+        let mut to_herder = assembly.config_reader(&config.config_topic);
+        let own_group = own_group.clone();
+        let of_configs: Reader = Box::new(move |record| match own_group.take(&record) {
+            true => Box::pin(std::future::ready(())),
+            false => to_herder(record),
+        });
+        let opening = async {
+            let of_offsets = spec(&config.offset_topic, config.offset_partitions);
+            let offsets = OffsetStore::start_counting(client, producer, &of_offsets, skipped).await?;
+            // Before the statuses: the deletion of an earlier connector of the same name must not remove any.
+            let configs = spec(&config.config_topic, 1);
+            let configs = TopicLog::start(client, producer, &configs, of_configs).await?;
+            configs.check_single_partition()?;
+            let statuses = spec(&config.status_topic, config.status_partitions);
+            let statuses = Some(TopicLog::start(client, producer, &statuses, of_statuses).await?);
+            let (client, producer) = (client.clone(), producer.clone());
+            Ok::<_, StoreError>(Stores { client, producer, cluster_id, offsets, configs, statuses })
         };
-        // It may stand by for months.
-        let is_known = matches!((&*self.phase.borrow(), &phase), (Phase::StandsBy(a), Phase::StandsBy(b)) if a == b);
-        if !is_known {
-            tracing::warn!(why, "the worker does not run connectors yet; trying again");
-            self.phase.send_replace(phase);
+        let stores = assembly.while_reading(opening).await?;
+        Ok(assembly.launch(self, stores))
+    }
+
+    /// Takes part in the group until `stop`, and then closes the herder. Returns the membership that is left to end.
+    async fn serve(
+        &self,
+        running: Running,
+        own_group: &OwnGroup,
+        stop: &CancellationToken,
+    ) -> Option<Membership> {
+        let (worker, mut names) = (Arc::clone(&running.worker), self.names.clone());
+        loop {
+            if own_group.is_in_use.is_cancelled() {
+                names.group.clone_from(&own_group.id);
+            }
+            let joined = self.keep_trying(|| async { Membership::join(&worker, names.clone()) });
+            let Some(membership) = stop.run_until_cancelled(joined).await else {
+                running.close().await;
+                return None;
+            };
+            tokio::select! {
+                () = stop.cancelled() => {
+                    // Heartbeats go on meanwhile, so that tasks may commit.
+                    running.close().await;
+                    return Some(membership);
+                }
+                () = membership.serve(self.changes.subscribe()) => {}
+                () = own_group.is_in_use.cancelled(), if names.group != own_group.id => {}
+                () = self.until_replaced(&membership, &worker, own_group) => names = names.renamed(),
+            }
+            self.release_everything(&worker).await;
+            membership.leave().await;
         }
     }
 
-    pub(crate) fn duty(&self, place: &Place) -> Duty {
-        let group = &self.config.group_id;
-        match place {
-            Place::Joining | Place::Runs => Duty::Run,
-            Place::Waits { runs } => Duty::StandBy(format!(
-                "the worker {runs} runs the connectors of the group.id {group}, and workers cannot share them yet. This \
-                 one takes over when that one ends; for connectors of its own, give it other topics \
-                 (config.storage.topic, offset.storage.topic, status.storage.topic)"
-            )),
-            Place::Refused(why) => Duty::AskAgain(format!(
-                "it cannot join the group.id {group}: {why}. If Kafka Connect's own workers use it, give this one another"
-            )),
-            Place::Replaced => Duty::JoinAnew,
+    /// Acts on what the group answers, until another worker joins under this one's name.
+    async fn until_replaced(&self, membership: &Membership, worker: &Arc<Started>, own: &OwnGroup) {
+        let (group, mut admissions) = (&self.config.group_id, membership.admission());
+        loop {
+            let admission = admissions.borrow_and_update().clone();
+            match admission {
+                Admission::Pending => {}
+                Admission::Admitted => drop(self.phase.send_replace(Phase::Started(Arc::clone(worker)))),
+                Admission::Replaced => return,
+                Admission::Refused(why) => {
+                    self.show_waiting(&format!("it cannot join the group.id {group}: {why}"));
+                    tokio::time::sleep(START_BACK_OFF).await;
+                    membership.try_again();
+                }
+                Admission::OtherConfigTopic => {
+                    tracing::warn!(
+                        "workers with another config.storage.topic use the group.id {group}; this one uses {} instead",
+                        own.id
+                    );
+                    self.keep_trying(|| worker.write_encoded(vec![own.record()])).await;
+                }
+            }
+            if admissions.changed().await.is_err() {
+                return;
+            }
+        }
+    }
+
+    async fn release_everything(&self, worker: &Started) {
+        if worker.handle(Event::Assigned(Share::default())).await.is_ok() {
+            let mut changes = self.changes.subscribe();
+            // The sender is this worker's own.
+            let _ = changes.wait_for(|_| worker.machine.lock().has_released()).await;
         }
     }
 }
 
 /// Writes what is left, if the brokers are there to take it.
-async fn close(producer: &Producer) {
+pub(crate) async fn close(producer: &Producer) {
     match tokio::time::timeout(CLOSE_TIMEOUT, producer.close()).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => tracing::warn!(%error, "the last statuses may not be written"),

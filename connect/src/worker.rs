@@ -15,6 +15,7 @@ use crate::config::{Config, ConfigProblem, WorkerSettings};
 use crate::herder::service::Phase;
 use crate::herder::{FilesDir, Herder, MAX_LIVE_CHECKS};
 use crate::life::Life;
+use crate::membership::Names;
 use crate::plugins::Plugins;
 use crate::rest::{self, Guard};
 
@@ -25,8 +26,8 @@ pub struct WorkerConfig {
     pub bootstrap: String,
     /// Where REST listens; port 0 is any free one.
     pub rest_listen: SocketAddr,
-    /// `http://host:port` under which others reach REST; without it, the address that REST listens on. Its `host:port`
-    /// is the worker's id.
+    /// `http://host:port` under which others reach REST; without it, the address that REST listens on, with the machine's
+    /// name for `0.0.0.0`. Its `host:port` is the worker's id.
     pub advertised_url: Option<String>,
     /// The group of workers that share the topics below.
     pub group_id: String,
@@ -109,6 +110,14 @@ impl Worker {
     /// # Errors
     /// As [`Worker::start`].
     pub async fn start_idle(config: WorkerConfig) -> Result<WorkerHandle, StartError> {
+        Self::launch(config, Life::run_in_group).await
+    }
+
+    /// Serves REST, and spawns `live`, which starts the herder and closes it when its token is cancelled.
+    pub(crate) async fn launch<F: Future<Output = ()> + Send + 'static>(
+        config: WorkerConfig,
+        live: impl FnOnce(Life, CancellationToken) -> F,
+    ) -> Result<WorkerHandle, StartError> {
         let settings = WorkerSettings::with_providers(&config.plugins, config.properties.clone())
             .map_err(StartError::Properties)?;
         let client_config = ClientConfig::new(&config.bootstrap).with_client_id("connect");
@@ -129,6 +138,7 @@ impl Worker {
             files: None,
             checks_live: false,
             live_checks: Arc::new(Semaphore::new(MAX_LIVE_CHECKS)),
+            forward: Default::default(),
         };
         let confined = (!settings.files_outside).then(|| FilesDir::new(&config.files_dir));
         let app = rest::router(Herder { files: confined, checks_live: true, ..herder.clone() });
@@ -136,8 +146,7 @@ impl Worker {
         let (stop, may_run) = (CancellationToken::new(), CancellationToken::new());
         rest::serve_admin(&herder, config.advertised_url.as_deref(), &stop).await;
         let life = Life {
-            worker_id: worker_id(&config, rest_addr),
-            instance: instance(rest_addr),
+            names: Names::new(&config, rest_addr),
             config,
             settings,
             client_config,
@@ -145,22 +154,11 @@ impl Worker {
             changes,
             may_run: may_run.clone(),
         };
-        let worker = tokio::spawn(life.run(stop.clone()));
+        let worker = tokio::spawn(live(life, stop.clone()));
         let rest = http_server::serve(listener, app, rest::LIMITS, stop.clone());
         let rest = tokio::spawn(rest);
         tracing::info!(rest = %rest_addr, "Connect worker listens");
         Ok(WorkerHandle { rest_addr, herder, stop, may_run, worker, rest })
-    }
-}
-
-/// The worker's id in statuses: `host:port`, as in Kafka.
-fn worker_id(config: &WorkerConfig, rest_addr: SocketAddr) -> String {
-    match &config.advertised_url {
-        Some(url) => {
-            let id = url.split_once("://").map_or(url.as_str(), |(_, rest)| rest);
-            id.trim_end_matches('/').to_owned()
-        }
-        None => rest_addr.to_string(),
     }
 }
 
@@ -201,12 +199,4 @@ impl WorkerHandle {
             abort.abort();
         }
     }
-}
-
-/// The worker's name in its group: the same after a restart, and no other worker's.
-fn instance(rest_addr: SocketAddr) -> String {
-    let machine = rustix::system::uname();
-    let name = format!("{}-{rest_addr}", machine.nodename().to_string_lossy());
-    // What Kafka allows in a group.instance.id.
-    name.replace(|c: char| !(c.is_ascii_alphanumeric() || "._-".contains(c)), "-")
 }

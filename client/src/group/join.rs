@@ -37,6 +37,7 @@ impl Shared {
         let sent = Instant::now();
         let data = self.sync_group(&joined, assignments).await?;
         self.heard_of_coordinator(sent);
+        self.protocol.synced(sent);
         self.set_identity(Str::copy(&joined.member_id), joined.generation_id);
         Ok(Assigned {
             member_id: Str::copy(&joined.member_id),

@@ -189,8 +189,12 @@ pub(super) async fn heartbeat(
         group_instance_id: shared.config.group_instance_id.as_deref().map(Str::copy),
     };
     let timeout = session.min(coordinator.client.config().request_timeout());
-    let response = coordinator.call_within(&request, timeout).await?;
-    Ok(ErrorCode(response.error_code))
+    let sent = Instant::now();
+    let code = ErrorCode(coordinator.call_within(&request, timeout).await?.error_code);
+    if matches!(code, ErrorCode::NONE | ErrorCode::REBALANCE_IN_PROGRESS) {
+        shared.protocol.heartbeat_accepted(sent, code == ErrorCode::REBALANCE_IN_PROGRESS);
+    }
+    Ok(code)
 }
 
 /// A generation, until something ends it.

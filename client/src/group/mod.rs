@@ -162,6 +162,12 @@ pub trait GroupProtocol: Send + Sync + std::fmt::Debug + 'static {
     /// What was assigned is no longer this member's.
     fn lost(&self, reason: LostReason);
 
+    /// The coordinator has answered the SyncGroup that was sent at `sent`; [`GroupProtocol::assigned`] follows.
+    fn synced(&self, _sent: Instant) {}
+
+    /// The coordinator has accepted the heartbeat that was sent at `sent`, and says whether the group is rebalancing.
+    fn heartbeat_accepted(&self, _sent: Instant, _is_rebalancing: bool) {}
+
     /// A generation has begun.
     fn assigned(&self, assigned: Assigned);
 

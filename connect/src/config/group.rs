@@ -1,6 +1,6 @@
 //! The keys of a worker that say how it works with the others of its group (Kafka's `DistributedConfig`).
 
-use std::time::Duration;
+use connect_group::Protocol;
 
 use super::def::{ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 use super::{ConfigProblem, Parsed};
@@ -12,8 +12,6 @@ const REBALANCE_TIMEOUT_MS: &str = "rebalance.timeout.ms";
 const MAX_DELAY_MS: &str = "scheduled.rebalance.max.delay.ms";
 const SYNC_TIMEOUT_MS: &str = "worker.sync.timeout.ms";
 const KEY_TTL_MS: &str = "inter.worker.key.ttl.ms";
-
-const PROTOCOLS: [&str; 3] = ["eager", "compatible", "sessioned"];
 
 pub(super) fn group_def() -> ConfigDef {
     let millis = |name, default: &str, least, doc: &str| {
@@ -67,34 +65,33 @@ pub(super) fn group_def() -> ConfigDef {
 /// What a worker's membership of its group needs.
 #[derive(Clone, Debug)]
 pub(crate) struct GroupSettings {
-    /// One of [`PROTOCOLS`].
-    pub(crate) protocol: String,
+    pub(crate) protocol: Protocol,
     pub(crate) session_timeout_ms: u32,
     pub(crate) heartbeat_interval_ms: u32,
     pub(crate) rebalance_timeout_ms: u32,
-    pub(crate) max_delay: Duration,
-    pub(crate) sync_timeout: Duration,
-    pub(crate) key_ttl_ms: i64,
+    pub(crate) max_delay_ms: u32,
+    pub(crate) sync_timeout_ms: u32,
+    pub(crate) key_ttl_ms: u64,
 }
 
 impl GroupSettings {
     pub(super) fn new(parsed: &Parsed) -> Result<GroupSettings, Vec<ConfigProblem>> {
         let millis = |key| parsed.int(key).and_then(|ms| u32::try_from(ms).ok()).unwrap_or(0);
-        let settings = GroupSettings {
-            protocol: parsed.text(PROTOCOL).unwrap_or_default().to_ascii_lowercase(),
-            session_timeout_ms: millis(SESSION_TIMEOUT_MS),
-            heartbeat_interval_ms: millis(HEARTBEAT_INTERVAL_MS),
-            rebalance_timeout_ms: millis(REBALANCE_TIMEOUT_MS),
-            max_delay: Duration::from_millis(millis(MAX_DELAY_MS).into()),
-            sync_timeout: Duration::from_millis(millis(SYNC_TIMEOUT_MS).into()),
-            key_ttl_ms: millis(KEY_TTL_MS).into(),
-        };
         let refuse = |key: &str, why: &str| {
             Err(vec![ConfigProblem { key: key.to_owned(), message: format!("{key} {why}") }])
         };
-        if !PROTOCOLS.contains(&settings.protocol.as_str()) {
+        let Some(protocol) = parsed.text(PROTOCOL).and_then(Protocol::from_config) else {
             return refuse(PROTOCOL, "must be eager, compatible or sessioned");
-        }
+        };
+        let settings = GroupSettings {
+            protocol,
+            session_timeout_ms: millis(SESSION_TIMEOUT_MS),
+            heartbeat_interval_ms: millis(HEARTBEAT_INTERVAL_MS),
+            rebalance_timeout_ms: millis(REBALANCE_TIMEOUT_MS),
+            max_delay_ms: millis(MAX_DELAY_MS),
+            sync_timeout_ms: millis(SYNC_TIMEOUT_MS),
+            key_ttl_ms: millis(KEY_TTL_MS).into(),
+        };
         if settings.heartbeat_interval_ms > settings.session_timeout_ms / 2 {
             return refuse(HEARTBEAT_INTERVAL_MS, "must be at most half of session.timeout.ms");
         }

@@ -1,6 +1,6 @@
 //! The small words of the herder: task ids and states.
 
-pub use crate::task_id::TaskId;
+pub use connect_group::TaskId;
 
 /// What a person wants of a connector.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]

@@ -190,7 +190,7 @@ mod tests {
     use crate::config::{ConfigDef, WorkerSettings};
     use crate::plugins::Plugins;
     use crate::runtime::tolerance::ErrorPolicy;
-    use crate::task_id::TaskId;
+    use connect_group::TaskId;
 
     const LONG: &str = "org.apache.kafka.connect.converters.LongConverter";
 

@@ -7,7 +7,7 @@ use protocol::Str;
 use super::letter::{Header, context_headers, whole, without_record};
 use super::tolerance::Incident;
 use crate::api::ConnectError;
-use crate::task_id::TaskId;
+use connect_group::TaskId;
 
 /// Dead letters that may wait to be acknowledged; the next one waits for the first of them.
 const MAX_PENDING: usize = 10_000;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::config::Config;
-use crate::task_id::TaskId;
+use connect_group::TaskId;
 
 /// Identifies one run of a connector or task.
 pub type Epoch = u64;

@@ -44,7 +44,7 @@ mod tests {
     use crate::config::Config;
     use crate::config::connector::sink_def;
     use crate::runtime::tolerance::ErrorPolicy;
-    use crate::task_id::TaskId;
+    use connect_group::TaskId;
 
     /// Needs so many things, one after the other.
     #[derive(Debug)]

@@ -7,7 +7,7 @@ use protocol::Str;
 
 use super::tolerance::Incident;
 use crate::api::{ConnectError, RawRecord};
-use crate::task_id::TaskId;
+use connect_group::TaskId;
 
 /// Kafka's prefix of the headers that say what went wrong.
 const PREFIX: &str = "__connect.errors.";

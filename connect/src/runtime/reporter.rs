@@ -5,7 +5,7 @@ use tokio::sync::mpsc;
 use super::event::{Epoch, TaskEvent, TopicUse};
 use crate::Message;
 use crate::providers::Hidden;
-use crate::task_id::TaskId;
+use connect_group::TaskId;
 
 /// Reports of one run of a task.
 #[derive(Debug)]

@@ -34,7 +34,7 @@ use crate::config::connector::{
 use crate::config::{Config, ConfigProblem, Parsed};
 use crate::kafka::TopicSpec;
 use crate::plugins::AnyConnector;
-use crate::task_id::TaskId;
+use connect_group::TaskId;
 use crate::transforms::Chain;
 
 /// How long a task that may not run any more waits to be stopped, so that it is not started again at once.

@@ -9,7 +9,7 @@ use crate::api::{ConnectError, RawRecord, TopicPartition};
 use crate::config::Parsed;
 use crate::config::connector as keys;
 use crate::providers::Hidden;
-use crate::task_id::TaskId;
+use connect_group::TaskId;
 
 /// Where in a task an error occurred.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -59,11 +59,14 @@ pub(crate) struct Role {
     pub(crate) requires_signatures: bool,
 }
 
-impl Role {
-    pub(crate) fn without_group() -> Role {
+/// That of a worker without a group.
+impl Default for Role {
+    fn default() -> Role {
         Role { leader: Leader::This, lease: Lease::Unlimited, requires_signatures: true }
     }
+}
 
+impl Role {
     pub(crate) fn not_joined() -> Role {
         let lease = Lease::until(Instant::now());
         Role { leader: Leader::Unknown, lease, requires_signatures: true }

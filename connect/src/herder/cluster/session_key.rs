@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use axum::http::HeaderMap;
+use connect_group::session_key::{KeyInUse, KeyPolicy};
 use parking_lot::Mutex;
 use ring::hmac;
 use ring::rand::{SecureRandom, SystemRandom};
@@ -62,9 +63,11 @@ impl SessionKeys {
     }
 
     /// The record of a new key, if there is none or it is older than `ttl_ms`. Keys do not expire when that is 0.
-    pub(super) fn renewal(&self, now_ms: i64, ttl_ms: i64) -> Option<(String, Option<String>)> {
-        let age = self.0.lock().as_ref().map(|key| now_ms.saturating_sub(key.created_ms));
-        if age.is_some_and(|age| ttl_ms == 0 || age < ttl_ms) {
+    pub(super) fn renewal(&self, now_ms: i64, ttl_ms: u64) -> Option<(String, Option<String>)> {
+        let policy = KeyPolicy { algorithm: ALGORITHM.to_owned(), size_bits: None, ttl_ms };
+        let created_ms = self.0.lock().as_ref().map(|key| key.created_ms);
+        let in_use = |created_ms| KeyInUse { algorithm: ALGORITHM, size_bits: KEY_BYTES * 8, created_ms };
+        if policy.rotate_in_ms(created_ms.map(in_use), now_ms) != Some(0) {
             return None;
         }
         let mut key = [0; KEY_BYTES];

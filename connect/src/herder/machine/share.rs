@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::super::names::TaskId;
+use connect_group::Job;
+
+use super::super::names::{State, TaskId};
 use super::super::status_record::StatusKey;
 use super::Machine;
 
@@ -72,6 +74,14 @@ impl Machine {
         }
     }
 
+    /// Whether a connector or task was started here and has not ended.
+    pub(crate) fn runs(&self, job: &Job) -> bool {
+        match job {
+            Job::Connector(name) => self.connectors.contains_key(name),
+            Job::Task(id) => self.tasks.contains_key(id),
+        }
+    }
+
     /// Whether everything that is no longer assigned to this worker has stopped, so that others may start it.
     pub fn has_released(&self) -> bool {
         self.connectors.keys().all(|name| self.ownership.has_connector(name))
@@ -81,7 +91,7 @@ impl Machine {
     /// The id of the other worker that has a connector or task, as far as its status says.
     pub fn other_owner(&self, key: &StatusKey) -> Option<&str> {
         let status = self.status(key).filter(|status| status.worker_id != self.worker_id)?;
-        let is_assigned = status.state != super::super::names::State::Unassigned;
+        let is_assigned = status.state != State::Unassigned;
         (is_assigned && !self.owns(key)).then_some(&status.worker_id)
     }
 }

@@ -1,0 +1,101 @@
+//! Reports to the member which connectors and tasks the config topic has, and keeps a session key there.
+
+use std::time::Duration;
+
+use client::{OffsetSpec, TopicPartition};
+use connect_group::{Job, Work};
+use protocol::Str;
+use tokio::sync::watch;
+
+use super::Shared;
+use crate::herder::HerderError;
+
+/// How long to wait before the config topic is read again after an error.
+const BACK_OFF: Duration = Duration::from_millis(250);
+
+/// How often the leader looks whether the session key has expired.
+const KEY_CHECK_INTERVAL: Duration = Duration::from_secs(10);
+
+/// What the member was last given.
+#[derive(Debug, Default)]
+pub(super) struct Known {
+    end_offset: i64,
+    work: Work,
+}
+
+impl Shared {
+    pub(super) async fn follow_configs(&self, mut changes: watch::Receiver<u64>) {
+        loop {
+            while let Err(error) = self.read_configs().await {
+                tracing::debug!(%error, "cannot read the config topic; trying again");
+                tokio::time::sleep(BACK_OFF).await;
+            }
+            while self.configs.lock().await.work == self.work() {
+                tokio::select! {
+                    () = self.configs_wanted.notified() => break,
+                    changed = changes.changed() => if changed.is_err() { return },
+                }
+            }
+        }
+    }
+
+    /// The leader assigns by the latest configurations, and other workers need a key as soon as they have joined. If that takes
+    /// too long, it assigns by what it knows, and the group rebalances again later.
+    pub(super) async fn prepare_to_assign(&self) {
+        let limit = Duration::from_millis(self.worker.shared.settings.group().sync_timeout_ms.into());
+        let prepared = async {
+            if self.has_peers() {
+                self.worker.renew_session_key().await?;
+            }
+            self.read_configs().await
+        };
+        if !matches!(tokio::time::timeout(limit, prepared).await, Ok(Ok(()))) {
+            tracing::warn!("the config topic was not read to its end within worker.sync.timeout.ms");
+        }
+    }
+
+    pub(super) async fn rotate_session_keys(&self) {
+        loop {
+            tokio::time::sleep(KEY_CHECK_INTERVAL).await;
+            let is_due = self.has_peers() && self.worker.role.borrow().leads();
+            if is_due && let Err(error) = self.worker.renew_session_key().await {
+                tracing::warn!(%error, "cannot write a new session key");
+            }
+        }
+    }
+
+    fn has_peers(&self) -> bool {
+        self.workers.lock().len() > 1
+    }
+
+    async fn read_configs(&self) -> Result<(), HerderError> {
+        let mut known = self.configs.lock().await;
+        loop {
+            let end_offset = self.end_offset().await?;
+            self.worker.read_configs().await?;
+            let work = self.work();
+            // Otherwise a record has come meanwhile, and the member would not see that its assignment is older.
+            if work == known.work || end_offset != known.end_offset {
+                // Kafka Connect's offset of an empty topic.
+                let offset = if end_offset == 0 { -1 } else { end_offset };
+                self.update(|member, _| member.config_read(offset, work.clone()));
+                *known = Known { end_offset, work };
+                return Ok(());
+            }
+        }
+    }
+
+    async fn end_offset(&self) -> Result<i64, HerderError> {
+        let partition = TopicPartition::new(Str::copy(self.worker.config_log.topic()), 0);
+        let admin = self.worker.shared.client.admin();
+        let ends = admin.list_offsets(&[(partition, OffsetSpec::Latest)]).await;
+        let end = ends.into_iter().next().map(|(_, end)| end).transpose()?;
+        Ok(end.map_or(0, |end| end.offset))
+    }
+
+    fn work(&self) -> Work {
+        let machine = self.worker.machine.lock();
+        let connectors = machine.config().connectors().iter();
+        connectors.flat_map(|(name, entry)| Job::all_of(name, entry.task_count())).collect()
+    }
+}

@@ -1,0 +1,163 @@
+//! The worker's membership of its group. [`connect_group::Member`] decides; this module connects it to the group's coordinator
+//! (`protocol`), to the herder (`shares`) and to the config topic (`configs`). `names` says which group that is.
+
+mod configs;
+mod names;
+mod protocol;
+mod shares;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use client::{GroupConfig, GroupMember};
+use connect_group::{Member, Protocol, Settings, WireError};
+use parking_lot::Mutex;
+use tokio::sync::{Notify, watch};
+
+pub(crate) use names::{Names, OwnGroup};
+
+use crate::herder::cluster::{Leader, Lease, Role};
+use crate::herder::service::Started;
+
+/// What the group has last answered the worker.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Admission {
+    /// Nothing yet.
+    Pending,
+    Admitted,
+    /// It may answer otherwise after [`Membership::try_again`].
+    Refused(String),
+    /// Another worker has joined under this one's name.
+    Replaced,
+    /// Its leader has another config topic.
+    OtherConfigTopic,
+}
+
+/// What the three sides share.
+#[derive(Debug)]
+struct Shared {
+    worker: Arc<Started>,
+    names: Names,
+    member: Mutex<Member>,
+    /// The time 0 of `member`.
+    origin: Instant,
+    /// Is sent after every change of `member`.
+    updated: watch::Sender<()>,
+    admission: watch::Sender<Admission>,
+    /// When the last SyncGroup was sent that was answered.
+    synced_at: Mutex<Instant>,
+    /// The ids of the workers in the last generation that this one has led.
+    workers: Mutex<BTreeSet<String>>,
+    configs: tokio::sync::Mutex<configs::Known>,
+    configs_wanted: Notify,
+}
+
+impl Shared {
+    fn millis(&self, time: Instant) -> u64 {
+        u64::try_from(time.saturating_duration_since(self.origin).as_millis()).unwrap_or(u64::MAX)
+    }
+
+    fn instant(&self, millis: u64) -> Instant {
+        self.origin + Duration::from_millis(millis)
+    }
+
+    /// Gives the member an event, with the time. Tasks and requests see the outcome at once.
+    fn update<T>(&self, event: impl FnOnce(&mut Member, u64) -> T) -> T {
+        let mut member = self.member.lock();
+        let now = self.millis(Instant::now());
+        let outcome = event(&mut member, now);
+        self.publish(&member, now);
+        outcome
+    }
+
+    fn publish(&self, member: &Member, now: u64) {
+        self.worker.role.send_if_modified(|role| self.set_role(role, member, now));
+        self.updated.send_replace(());
+    }
+
+    /// Returns whether requests that wait for a leader should look again.
+    fn set_role(&self, role: &mut Role, member: &Member, now: u64) -> bool {
+        let end = self.instant(member.may_run_until().unwrap_or(now));
+        role.lease.set_end(end);
+        let is_renewed = member.may_run(now) && !role.lease.holds();
+        if is_renewed {
+            role.lease = Lease::until(end);
+        }
+        role.requires_signatures = member.protocol().is_none_or(|p| p == Protocol::Sessioned);
+        let leader = match member.leader_url() {
+            _ if member.is_leader(now) => Leader::This,
+            Some(url) if url != self.names.url => Leader::At(url.to_owned()),
+            _ => Leader::Unknown,
+        };
+        std::mem::replace(&mut role.leader, leader) != role.leader || is_renewed
+    }
+}
+
+/// A worker in its group.
+#[derive(Debug)]
+pub(crate) struct Membership {
+    shared: Arc<Shared>,
+    client: GroupMember,
+}
+
+impl Membership {
+    /// Starts to join. Nothing is run before [`Membership::serve`].
+    pub(crate) fn join(worker: &Arc<Started>, names: Names) -> Result<Membership, WireError> {
+        let group = worker.shared.settings.group();
+        let member = Member::new(Settings {
+            url: names.url.clone(),
+            protocol: group.protocol,
+            session_timeout_ms: group.session_timeout_ms,
+            rebalance_timeout_ms: group.rebalance_timeout_ms,
+            max_delay_ms: group.max_delay_ms,
+            catch_up_timeout_ms: group.sync_timeout_ms,
+            is_static: true,
+        })?;
+        let config = GroupConfig {
+            group_instance_id: Some(names.instance.clone()),
+            session_timeout_ms: group.session_timeout_ms,
+            heartbeat_interval_ms: group.heartbeat_interval_ms,
+            rebalance_timeout_ms: group.rebalance_timeout_ms,
+            ..GroupConfig::new(&names.group)
+        };
+        let origin = Instant::now();
+        let shared = Arc::new(Shared {
+            worker: Arc::clone(worker),
+            names,
+            member: Mutex::new(member),
+            origin,
+            updated: watch::Sender::new(()),
+            admission: watch::Sender::new(Admission::Pending),
+            synced_at: Mutex::new(origin),
+            workers: Mutex::default(),
+            configs: tokio::sync::Mutex::default(),
+            configs_wanted: Notify::new(),
+        });
+        let client = GroupMember::start(&worker.shared.client, config, Arc::clone(&shared) as _);
+        Ok(Membership { shared, client })
+    }
+
+    /// Has the herder run what the group assigns, for as long as this is polled. `changes` is that of the herder.
+    pub(crate) async fn serve(&self, changes: watch::Receiver<u64>) {
+        tokio::join!(
+            self.shared.follow_configs(changes.clone()),
+            self.shared.follow_assignments(&self.client, changes),
+            self.shared.rotate_session_keys(),
+        );
+    }
+
+    pub(crate) fn admission(&self) -> watch::Receiver<Admission> {
+        self.shared.admission.subscribe()
+    }
+
+    pub(crate) fn try_again(&self) {
+        self.client.rejoin();
+    }
+
+    /// Leaves the group, which need not wait for the worker then. What still runs is cut off.
+    pub(crate) async fn leave(self) {
+        self.shared.update(|member, _| member.lost());
+        self.client.leave_for_good().await;
+    }
+}

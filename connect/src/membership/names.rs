@@ -1,0 +1,100 @@
+//! Which group a worker joins, and under which name.
+//!
+//! A worker is a static member, so that after a restart it need not wait for the session of its earlier process.
+//!
+//! Workers with different config topics may have the same `group.id`, its default for example. They cannot share work. A
+//! member's name therefore says which config topic it has, and the leader assigns nothing to those with another one. These
+//! note in their config topic that all its workers use a group of their own from now on.
+
+use std::net::SocketAddr;
+
+use crc_fast::CrcAlgorithm;
+use serde_json::json;
+use tokio_util::sync::CancellationToken;
+
+use crate::kafka::LogRecord;
+use crate::worker::WorkerConfig;
+
+const INSTANCE_PREFIX: &str = "vltava-";
+
+/// A worker's names in its group.
+#[derive(Clone, Debug)]
+pub(crate) struct Names {
+    pub(crate) group: String,
+    /// Where other workers reach its REST API.
+    pub(super) url: String,
+    /// Its `group.instance.id`: the same after a restart, and no other worker's.
+    pub(super) instance: String,
+    /// How the instance ids of workers with this config topic begin.
+    peer_prefix: String,
+}
+
+impl Names {
+    pub(crate) fn new(config: &WorkerConfig, rest_addr: SocketAddr) -> Names {
+        let machine = rustix::system::uname();
+        let host = machine.nodename().to_string_lossy();
+        let url = match &config.advertised_url {
+            Some(url) if url.contains("://") => format!("{}/", url.trim_end_matches('/')),
+            Some(address) => format!("http://{}/", address.trim_end_matches('/')),
+            None if rest_addr.ip().is_unspecified() => format!("http://{host}:{}/", rest_addr.port()),
+            None => format!("http://{rest_addr}/"),
+        };
+        let topic = crc_fast::checksum(CrcAlgorithm::Crc32Iscsi, config.config_topic.as_bytes());
+        let peer_prefix = format!("{INSTANCE_PREFIX}{topic:08x}-");
+        let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
+        let instance = format!("{peer_prefix}{host}-{rest_addr}").replace(|c| !is_allowed(c), "-");
+        Names { group: config.group_id.clone(), url, instance, peer_prefix }
+    }
+
+    /// The worker's id in statuses.
+    pub(crate) fn worker_id(&self) -> &str {
+        worker_id(&self.url)
+    }
+
+    /// For a worker whose name another one has taken: to take it back would go on for ever.
+    pub(crate) fn renamed(&self) -> Names {
+        Names { instance: format!("{}{:016x}", self.peer_prefix, fastrand::u64(..)), ..self.clone() }
+    }
+
+    /// Whether a member has this worker's config topic. Kafka Connect's own workers are taken to have it.
+    pub(super) fn is_peer(&self, instance: Option<&str>) -> bool {
+        instance.is_none_or(|id| id.starts_with(&self.peer_prefix) || !id.starts_with(INSTANCE_PREFIX))
+    }
+}
+
+/// `host:port` of a worker's URL, as in Kafka.
+pub(super) fn worker_id(url: &str) -> &str {
+    url.split_once("://").map_or(url, |(_, rest)| rest).trim_end_matches('/')
+}
+
+/// The group for the workers of a config topic whose `group.id` others use, and whether they have moved there.
+#[derive(Clone, Debug)]
+pub(crate) struct OwnGroup {
+    pub(crate) id: String,
+    pub(crate) is_in_use: CancellationToken,
+    record_key: String,
+}
+
+impl OwnGroup {
+    pub(crate) fn new(config: &WorkerConfig) -> OwnGroup {
+        OwnGroup {
+            id: format!("{}-{}", config.group_id, config.config_topic),
+            is_in_use: CancellationToken::new(),
+            record_key: format!("group-instead-of-{}", config.group_id),
+        }
+    }
+
+    /// The record of the config topic that moves its workers.
+    pub(crate) fn record(&self) -> (String, Option<String>) {
+        (self.record_key.clone(), Some(json!({ "group.id": self.id }).to_string()))
+    }
+
+    /// Takes a record of the config topic. False when it is of another kind.
+    pub(crate) fn take(&self, record: &LogRecord) -> bool {
+        let is_move = record.key.as_deref() == Some(self.record_key.as_bytes());
+        if is_move {
+            self.is_in_use.cancel();
+        }
+        is_move
+    }
+}
