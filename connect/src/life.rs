@@ -85,7 +85,8 @@ impl Life {
     ) -> Result<Running, StoreError> {
         let config = &self.config;
         let cluster_id = client.admin().describe_cluster().await?.cluster_id.unwrap_or_default();
-        let spec = |name, partitions| TopicSpec::internal(name, partitions, config.replication_factor);
+        let spec =
+            |name, partitions| TopicSpec::internal(name, partitions, config.replication_factor);
         let machine = Machine::in_group(self.names.worker_id());
         let mut assembly = Assembly::new(machine, Role::not_joined());
         let skipped = assembly.skipped.of(&config.offset_topic);
@@ -98,7 +99,8 @@ impl Life {
         });
         let opening = async {
             let of_offsets = spec(&config.offset_topic, config.offset_partitions);
-            let offsets = OffsetStore::start_counting(client, producer, &of_offsets, skipped).await?;
+            let offsets =
+                OffsetStore::start_counting(client, producer, &of_offsets, skipped).await?;
             // Before the statuses: the deletion of an earlier connector of the same name must not remove any.
             let configs = spec(&config.config_topic, 1);
             let configs = TopicLog::start(client, producer, &configs, of_configs).await?;
@@ -151,7 +153,9 @@ impl Life {
             let admission = admissions.borrow_and_update().clone();
             match admission {
                 Admission::Pending => {}
-                Admission::Admitted => drop(self.phase.send_replace(Phase::Started(Arc::clone(worker)))),
+                Admission::Admitted => {
+                    drop(self.phase.send_replace(Phase::Started(Arc::clone(worker))))
+                }
                 Admission::Replaced => return,
                 Admission::Refused(why) => {
                     self.show_waiting(&format!("it cannot join the group.id {group}: {why}"));

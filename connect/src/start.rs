@@ -167,7 +167,10 @@ fn parse_status(record: &LogRecord, skipped: &Counter) -> Option<StatusRecord> {
     let status = key.and_then(|key| StatusRecord::parse(key, record.value.as_deref()));
     if status.is_none() {
         skipped.inc();
-        tracing::warn!(?key, "passing over a record of the status topic that is not in Kafka's format");
+        tracing::warn!(
+            ?key,
+            "passing over a record of the status topic that is not in Kafka's format"
+        );
     }
     status
 }

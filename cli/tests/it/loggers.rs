@@ -50,7 +50,6 @@ async fn levels_are_shown_and_changed_in_one_worker_or_in_all() {
     assert!(!first.all().contains("unheard"), "{}", first.all());
     assert_eq!(put(&one, "loud").await.0, 404);
 
-    // The second worker stands by.
     let (second, _) = worker(&broker.kafka());
     let deadline = Instant::now() + PATIENCE;
     while !second.all().contains(r#"name="connect::herder""#) {

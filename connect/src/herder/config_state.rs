@@ -54,9 +54,9 @@ impl ConfigState {
 
     /// All tasks that are to run.
     pub fn tasks(&self) -> impl Iterator<Item = TaskId> {
-        self.connectors.iter().flat_map(|(name, entry)| {
-            (0..entry.task_count()).map(|task| TaskId::new(name, task))
-        })
+        self.connectors
+            .iter()
+            .flat_map(|(name, entry)| (0..entry.task_count()).map(|task| TaskId::new(name, task)))
     }
 
     /// Takes a record in, in the order of the topic. Restarts change no configuration.

@@ -240,7 +240,12 @@ impl Executor {
 }
 
 /// Writes task configurations; those that cannot be written are asked for again.
-async fn write_configs(outbox: Arc<ConfigOutbox>, log: TopicLog, worker: Option<Arc<Started>>, events: mpsc::Sender<Message>) {
+async fn write_configs(
+    outbox: Arc<ConfigOutbox>,
+    log: TopicLog,
+    worker: Option<Arc<Started>>,
+    events: mpsc::Sender<Message>,
+) {
     while let Some(configs) = outbox.take().await {
         for (name, (epoch, records)) in configs {
             let written = match &worker {

@@ -67,7 +67,8 @@ impl Herder {
             }
         };
         let Some(url) = other else { return started.handle(event).await };
-        let answer = started.peers.send(&url, &Request::new(Method::POST, path), self.forward).await?;
+        let answer =
+            started.peers.send(&url, &Request::new(Method::POST, path), self.forward).await?;
         answer.map(drop).ok_or_else(rebalancing)
     }
 }

@@ -42,7 +42,8 @@ impl Shared {
     /// The leader assigns by the latest configurations, and other workers need a key as soon as they have joined. If that takes
     /// too long, it assigns by what it knows, and the group rebalances again later.
     pub(super) async fn prepare_to_assign(&self) {
-        let limit = Duration::from_millis(self.worker.shared.settings.group().sync_timeout_ms.into());
+        let limit =
+            Duration::from_millis(self.worker.shared.settings.group().sync_timeout_ms.into());
         let prepared = async {
             if self.has_peers() {
                 self.worker.renew_session_key().await?;
@@ -50,7 +51,9 @@ impl Shared {
             self.read_configs().await
         };
         if !matches!(tokio::time::timeout(limit, prepared).await, Ok(Ok(()))) {
-            tracing::warn!("the config topic was not read to its end within worker.sync.timeout.ms");
+            tracing::warn!(
+                "the config topic was not read to its end within worker.sync.timeout.ms"
+            );
         }
     }
 

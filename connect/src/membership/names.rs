@@ -36,7 +36,9 @@ impl Names {
         let url = match &config.advertised_url {
             Some(url) if url.contains("://") => format!("{}/", url.trim_end_matches('/')),
             Some(address) => format!("http://{}/", address.trim_end_matches('/')),
-            None if rest_addr.ip().is_unspecified() => format!("http://{host}:{}/", rest_addr.port()),
+            None if rest_addr.ip().is_unspecified() => {
+                format!("http://{host}:{}/", rest_addr.port())
+            }
             None => format!("http://{rest_addr}/"),
         };
         let topic = crc_fast::checksum(CrcAlgorithm::Crc32Iscsi, config.config_topic.as_bytes());
@@ -53,12 +55,16 @@ impl Names {
 
     /// For a worker whose name another one has taken: to take it back would go on for ever.
     pub(crate) fn renamed(&self) -> Names {
-        Names { instance: format!("{}{:016x}", self.peer_prefix, fastrand::u64(..)), ..self.clone() }
+        Names {
+            instance: format!("{}{:016x}", self.peer_prefix, fastrand::u64(..)),
+            ..self.clone()
+        }
     }
 
     /// Whether a member has this worker's config topic. Kafka Connect's own workers are taken to have it.
     pub(super) fn is_peer(&self, instance: Option<&str>) -> bool {
-        instance.is_none_or(|id| id.starts_with(&self.peer_prefix) || !id.starts_with(INSTANCE_PREFIX))
+        instance
+            .is_none_or(|id| id.starts_with(&self.peer_prefix) || !id.starts_with(INSTANCE_PREFIX))
     }
 }
 

@@ -29,7 +29,8 @@ impl Shared {
     ) -> Result<Vec<(Str, Bytes)>, String> {
         let protocol = Protocol::from_name(protocol).ok_or("the protocol was not offered")?;
         let peers = self.peers(members);
-        let is_this = |peer: &&&JoinedMember| peer.instance_id.as_deref() == Some(&self.names.instance);
+        let is_this =
+            |peer: &&&JoinedMember| peer.instance_id.as_deref() == Some(&self.names.instance);
         let leader = peers.iter().find(is_this).ok_or("the leader is not among the members")?;
         self.prepare_to_assign().await;
         let states = peers.iter().map(|peer| (&*peer.member_id, &*peer.metadata));
@@ -54,7 +55,9 @@ impl Shared {
         };
         match self.update(|member, now| member.assigned(synced, now)) {
             Ok(()) => Admission::Admitted,
-            Err(error) => Admission::Refused(format!("its leader's answer cannot be read: {error}")),
+            Err(error) => {
+                Admission::Refused(format!("its leader's answer cannot be read: {error}"))
+            }
         }
     }
 }

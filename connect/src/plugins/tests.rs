@@ -1,4 +1,3 @@
-
 use super::*;
 use crate::api::Role;
 use crate::config::Config;

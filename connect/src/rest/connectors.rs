@@ -48,7 +48,11 @@ pub(super) async fn list(
 }
 
 /// `{"name":…,"config":{…},"initial_state":"RUNNING"}`.
-pub(super) async fn create(Forwarding(herder): Forwarding, headers: HeaderMap, body: Bytes) -> Result<Response> {
+pub(super) async fn create(
+    Forwarding(herder): Forwarding,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Response> {
     let herder = for_sender(herder, &headers, &body);
     let mut request = body::object(&body)?;
     let config = match request.remove("config") {

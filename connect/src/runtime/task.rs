@@ -34,8 +34,8 @@ use crate::config::connector::{
 use crate::config::{Config, ConfigProblem, Parsed};
 use crate::kafka::TopicSpec;
 use crate::plugins::AnyConnector;
-use connect_group::TaskId;
 use crate::transforms::Chain;
+use connect_group::TaskId;
 
 /// How long a task that may not run any more waits to be stopped, so that it is not started again at once.
 const DISOWNED_DELAY: std::time::Duration = std::time::Duration::from_secs(1);

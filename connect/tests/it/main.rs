@@ -5,6 +5,7 @@ mod crash;
 mod dead_letters;
 mod errors;
 mod fetching;
+mod group;
 mod internal_topics;
 mod live;
 mod offsets;

@@ -66,7 +66,8 @@ impl SessionKeys {
     pub(super) fn renewal(&self, now_ms: i64, ttl_ms: u64) -> Option<(String, Option<String>)> {
         let policy = KeyPolicy { algorithm: ALGORITHM.to_owned(), size_bits: None, ttl_ms };
         let created_ms = self.0.lock().as_ref().map(|key| key.created_ms);
-        let in_use = |created_ms| KeyInUse { algorithm: ALGORITHM, size_bits: KEY_BYTES * 8, created_ms };
+        let in_use =
+            |created_ms| KeyInUse { algorithm: ALGORITHM, size_bits: KEY_BYTES * 8, created_ms };
         if policy.rotate_in_ms(created_ms.map(in_use), now_ms) != Some(0) {
             return None;
         }

@@ -1,0 +1,87 @@
+//! A source without records, which counts the starts of its tasks and notices one that runs twice at a time.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use connect::api::{
+    ConnectError, Connector, Plugin, SourceConnector, SourceRecord, SourceTask, SourceTaskContext,
+};
+use connect::config::{Config, ConfigDef};
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+
+pub(super) const PLUGIN: Plugin = Plugin::Source("Probe", || Box::new(Probe));
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Runs {
+    pub(super) starts: u32,
+    pub(super) now: u32,
+    pub(super) most_at_once: u32,
+}
+
+/// By connector and task. Tests name their connectors differently.
+static RUNS: Mutex<BTreeMap<(String, u32), Runs>> = Mutex::new(BTreeMap::new());
+
+pub(super) fn runs(connector: &str) -> Vec<Runs> {
+    RUNS.lock().iter().filter(|((name, _), _)| name == connector).map(|(_, runs)| *runs).collect()
+}
+
+struct Probe;
+
+impl Connector for Probe {
+    fn config_def(&self) -> ConfigDef {
+        ConfigDef::new()
+    }
+
+    fn task_configs(&self, config: &Config, max: u32) -> Result<Vec<Config>, ConnectError> {
+        Ok(vec![config.clone(); max as usize])
+    }
+
+    fn task_class(&self) -> &'static str {
+        "ProbeTask"
+    }
+}
+
+impl SourceConnector for Probe {
+    fn task(&self) -> Box<dyn SourceTask> {
+        Box::new(ProbeTask(None))
+    }
+}
+
+struct ProbeTask(Option<(String, u32)>);
+
+impl SourceTask for ProbeTask {
+    fn start<'a>(
+        &'a mut self,
+        context: SourceTaskContext,
+        config: &'a Config,
+    ) -> BoxFuture<'a, Result<(), ConnectError>> {
+        let id = self.0.insert((config["name"].clone(), context.task));
+        let mut all = RUNS.lock();
+        let runs = all.entry(id.clone()).or_default();
+        runs.starts += 1;
+        runs.now += 1;
+        runs.most_at_once = runs.most_at_once.max(runs.now);
+        Box::pin(std::future::ready(Ok(())))
+    }
+
+    fn poll(&mut self) -> BoxFuture<'_, Result<Vec<SourceRecord>, ConnectError>> {
+        Box::pin(async {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+            Ok(Vec::new())
+        })
+    }
+
+    /// Slow, so that a worker which does not wait for it is noticed.
+    fn stop(&mut self) -> BoxFuture<'_, ()> {
+        Box::pin(tokio::time::sleep(Duration::from_millis(200)))
+    }
+}
+
+impl Drop for ProbeTask {
+    fn drop(&mut self) {
+        if let Some(id) = &self.0 {
+            RUNS.lock().get_mut(id).unwrap().now -= 1;
+        }
+    }
+}

@@ -1,0 +1,62 @@
+//! One worker's way to the broker, which can be cut.
+
+use std::net::SocketAddr;
+
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::watch;
+
+pub(super) struct Proxy {
+    pub(super) address: SocketAddr,
+    is_cut: watch::Sender<bool>,
+}
+
+impl Proxy {
+    pub(super) async fn start(broker: SocketAddr) -> Proxy {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let (is_cut, cuts) = watch::channel(false);
+        tokio::spawn(async move {
+            while let Ok((worker, _)) = listener.accept().await {
+                let mut cuts = cuts.clone();
+                tokio::spawn(async move {
+                    tokio::select! {
+                        biased;
+                        _ = cuts.wait_for(|is_cut| *is_cut) => {}
+                        _ = relay(worker, broker, address) => {}
+                    }
+                });
+            }
+        });
+        Proxy { address, is_cut }
+    }
+
+    pub(super) fn cut(&self, is_cut: bool) {
+        self.is_cut.send_replace(is_cut);
+    }
+}
+
+/// Where an answer names the broker, it names the proxy instead.
+async fn relay(mut worker: TcpStream, broker: SocketAddr, own: SocketAddr) -> std::io::Result<()> {
+    let encode = |at: SocketAddr| [&b"127.0.0.1"[..], &u32::from(at.port()).to_be_bytes()].concat();
+    let (old, new) = (encode(broker), encode(own));
+    let mut broker = TcpStream::connect(broker).await?;
+    worker.set_nodelay(true)?;
+    let ((mut requests, mut to_worker), (mut answers, mut to_broker)) =
+        (worker.split(), broker.split());
+    let back = async {
+        loop {
+            let length = answers.read_u32().await?;
+            let mut answer = vec![0; length as usize];
+            answers.read_exact(&mut answer).await?;
+            while let Some(at) = answer.windows(old.len()).position(|bytes| bytes == old) {
+                answer[at..at + new.len()].copy_from_slice(&new);
+            }
+            to_worker.write_all(&[&length.to_be_bytes()[..], &answer].concat()).await?;
+        }
+    };
+    tokio::select! {
+        copied = tokio::io::copy(&mut requests, &mut to_broker) => copied.map(drop),
+        ended = back => ended,
+    }
+}

@@ -1,0 +1,101 @@
+//! Workers come and go, and every task runs on one of them.
+
+use connect::Worker;
+
+use super::proxy::Proxy;
+use super::{join, member_config, probe, put_probe, until_shared};
+use crate::support::{Platform, eventually};
+
+fn assert_each_ran_alone(connector: &str) {
+    let runs = probe::runs(connector);
+    assert!(!runs.is_empty() && runs.iter().all(|runs| runs.most_at_once == 1), "{runs:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn workers_share_tasks_as_they_join_and_leave() {
+    for protocol in ["sessioned", "eager"] {
+        let platform = Platform::without_worker().await;
+        let mut config = member_config(&platform);
+        config.properties.insert("connect.protocol".to_owned(), protocol.to_owned());
+        let leader = join(config.clone()).await;
+        put_probe(&leader, protocol, 6).await;
+        until_shared(&[&leader], protocol, 6).await;
+        let second = join(config.clone()).await;
+        until_shared(&[&leader, &second], protocol, 3).await;
+        let undisturbed = probe::runs(protocol).iter().filter(|runs| runs.starts == 1).count();
+        assert_eq!(undisturbed, if protocol == "eager" { 0 } else { 3 });
+        let third = join(config).await;
+        until_shared(&[&leader, &second, &third], protocol, 2).await;
+        put_probe(&third, protocol, 12).await;
+        until_shared(&[&leader, &second, &third], protocol, 4).await;
+        leader.shutdown().await;
+        until_shared(&[&second, &third], protocol, 6).await;
+        put_probe(&second, protocol, 2).await;
+        until_shared(&[&second, &third], protocol, 1).await;
+        tokio::join!(second.shutdown(), third.shutdown());
+        assert_each_ran_alone(protocol);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_that_is_cut_off_stops_its_tasks_before_others_start_them() {
+    let platform = Platform::without_worker().await;
+    let proxy = Proxy::start(platform.bootstrap().parse().unwrap()).await;
+    let mut config = member_config(&platform);
+    config.bootstrap = proxy.address.to_string();
+    let leader = join(config).await;
+    let (second, third) =
+        tokio::join!(join(member_config(&platform)), join(member_config(&platform)));
+    put_probe(&second, "cut", 6).await;
+    until_shared(&[&leader, &second, &third], "cut", 2).await;
+    proxy.cut(true);
+    until_shared(&[&second, &third], "cut", 3).await;
+    proxy.cut(false);
+    until_shared(&[&leader, &second, &third], "cut", 2).await;
+    tokio::join!(leader.shutdown(), second.shutdown(), third.shutdown());
+    assert_each_ran_alone("cut");
+}
+
+/// The session is far longer than the test's patience.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_killed_worker_does_not_wait_for_its_own_session() {
+    let platform = Platform::without_worker().await;
+    let mut config = member_config(&platform);
+    config.properties.insert("session.timeout.ms".to_owned(), "600000".to_owned());
+    let apart = tokio::runtime::Runtime::new().unwrap();
+    let killed = apart.spawn(join(config.clone())).await.unwrap();
+    for name in ["early", "late"] {
+        put_probe(&killed, name, 2).await;
+        until_shared(&[&killed], name, 2).await;
+    }
+    std::thread::spawn(move || drop(apart)).join().unwrap();
+    config.rest_listen = killed.rest_addr();
+    let back = Worker::start(config).await.unwrap();
+    eventually("all tasks run again", || async {
+        let runs = [probe::runs("early"), probe::runs("late")].concat();
+        if runs.iter().all(|runs| runs.now == 1) { Ok(()) } else { Err(format!("{runs:?}")) }
+    })
+    .await;
+    back.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn workers_with_another_config_topic_form_a_group_of_their_own() {
+    let platform = Platform::without_worker().await;
+    let mut config = member_config(&platform);
+    config.config_topic = "other-configs".to_owned();
+    config.status_topic = "other-status".to_owned();
+    let first = join(member_config(&platform)).await;
+    put_probe(&first, "here", 2).await;
+    let other = join(config.clone()).await;
+    put_probe(&other, "there", 2).await;
+    until_shared(&[&other], "there", 2).await;
+    until_shared(&[&first], "here", 2).await;
+    assert_eq!(first.herder().connectors().unwrap(), ["here"]);
+    first.shutdown().await;
+    // Although nobody is left in the first group.
+    let later = join(config).await;
+    until_shared(&[&other, &later], "there", 1).await;
+    tokio::join!(other.shutdown(), later.shutdown());
+    assert_each_ran_alone("there");
+}
