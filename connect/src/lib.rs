@@ -16,6 +16,7 @@
 //! * [`rest`]: the REST API of Kafka Connect 4.x.
 //! * `metrics`: what monitoring reads.
 //! * `membership`: which connectors and tasks of its group a worker runs.
+//! * [`standalone`]: a worker without a group, and its file of offsets.
 //! * [`worker`], `life`, `start`: puts it all together.
 //!
 //! Invariants:
@@ -40,6 +41,7 @@ pub mod plugins;
 mod providers;
 pub mod rest;
 pub mod runtime;
+pub mod standalone;
 mod start;
 mod transforms;
 pub mod worker;

@@ -8,6 +8,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::config::WorkerSettings;
+use crate::config::worker::topics::{CONFIG_STORAGE, OFFSET_STORAGE, STATUS_STORAGE};
 use crate::herder::cluster::Role;
 use crate::herder::machine::{Event, Machine, Share};
 use crate::herder::service::{Phase, Started};
@@ -85,8 +86,10 @@ impl Life {
     ) -> Result<Running, StoreError> {
         let config = &self.config;
         let cluster_id = client.admin().describe_cluster().await?.cluster_id.unwrap_or_default();
-        let spec =
-            |name, partitions| TopicSpec::internal(name, partitions, config.replication_factor);
+        let spec = |keys, name, partitions| {
+            self.settings
+                .topic_spec(keys, TopicSpec::internal(name, partitions, config.replication_factor))
+        };
         let machine = Machine::in_group(self.names.worker_id());
         let mut assembly = Assembly::new(machine, Role::not_joined());
         let skipped = assembly.skipped.of(&config.offset_topic);
@@ -98,14 +101,14 @@ impl Life {
             false => to_herder(record),
         });
         let opening = async {
-            let of_offsets = spec(&config.offset_topic, config.offset_partitions);
+            let of_offsets = spec(OFFSET_STORAGE, &config.offset_topic, config.offset_partitions);
             let offsets =
                 OffsetStore::start_counting(client, producer, &of_offsets, skipped).await?;
             // Before the statuses: the deletion of an earlier connector of the same name must not remove any.
-            let configs = spec(&config.config_topic, 1);
+            let configs = spec(CONFIG_STORAGE, &config.config_topic, 1);
             let configs = TopicLog::start(client, producer, &configs, of_configs).await?;
             configs.check_single_partition()?;
-            let statuses = spec(&config.status_topic, config.status_partitions);
+            let statuses = spec(STATUS_STORAGE, &config.status_topic, config.status_partitions);
             let statuses = Some(TopicLog::start(client, producer, &statuses, of_statuses).await?);
             let (client, producer) = (client.clone(), producer.clone());
             Ok::<_, StoreError>(Stores { client, producer, cluster_id, offsets, configs, statuses })

@@ -1,5 +1,7 @@
 //! The configuration keys of a worker (Kafka's `WorkerConfig` and `DistributedConfig`).
 
+pub(crate) mod topics;
+
 use std::time::Duration;
 
 use super::def::{ConfigDef, ConfigKey, ConfigType, Importance, Validator};

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use prometheus_client::metrics::counter::Counter;
 use serde_json::{Value as Json, json};
 
-use super::topic_log::{LogRecord, StoreError, TopicLog};
+use super::topic_log::{LogRecord, Reader, Save, StoreError, TopicLog};
 use super::topics::TopicSpec;
 use crate::api::{OffsetMap, OffsetReader, canonical};
 
@@ -44,15 +44,23 @@ impl OffsetStore {
         skipped: Counter,
     ) -> Result<OffsetStore, StoreError> {
         let offsets: Arc<Mutex<BTreeMap<String, Offsets>>> = Arc::default();
-        let known = Arc::clone(&offsets);
-        let reader = move |record: LogRecord| {
-            if !apply(&mut known.lock(), &record) {
-                skipped.inc();
-            }
-            Box::pin(std::future::ready(())) as futures_util::future::BoxFuture<'static, ()>
-        };
-        let log = TopicLog::start(client, producer, spec, Box::new(reader)).await?;
+        let log =
+            TopicLog::start(client, producer, spec, reader(Arc::clone(&offsets), skipped)).await?;
         Ok(OffsetStore { log, offsets })
+    }
+
+    /// A store without a topic, which begins with the records `saved`.
+    pub(crate) fn local(
+        name: &'static str,
+        saved: Vec<LogRecord>,
+        save: Save,
+        skipped: Counter,
+    ) -> OffsetStore {
+        let mut known = BTreeMap::new();
+        skipped.inc_by(saved.iter().filter(|record| !apply(&mut known, record)).count() as u64);
+        let offsets = Arc::new(Mutex::new(known));
+        let log = TopicLog::local(name, reader(Arc::clone(&offsets), skipped), Some(save));
+        OffsetStore { log, offsets }
     }
 
     /// Waits until everything that was written before has been read.
@@ -103,6 +111,16 @@ impl OffsetStore {
     pub fn reader(&self, connector: &str) -> Arc<dyn OffsetReader> {
         Arc::new(ConnectorOffsets { store: self.clone(), connector: connector.to_owned() })
     }
+}
+
+/// Takes a log's records into `offsets`; `skipped` counts those that cannot be read.
+fn reader(offsets: Arc<Mutex<BTreeMap<String, Offsets>>>, skipped: Counter) -> Reader {
+    Box::new(move |record| {
+        if !apply(&mut offsets.lock(), &record) {
+            skipped.inc();
+        }
+        Box::pin(std::future::ready(()))
+    })
 }
 
 #[derive(Debug)]

@@ -15,6 +15,7 @@ mod providers;
 mod rest;
 mod rest_limits;
 mod shop;
+mod standalone;
 mod support;
 mod topics;
 mod transactions;

@@ -102,6 +102,14 @@ impl Platform {
         self.worker = Some(worker);
     }
 
+    pub(crate) async fn start_standalone_worker(&mut self) {
+        let offsets = self.dir.path().join("connect.offsets");
+        let worker = Worker::start_standalone(self.worker_config(), &offsets).await.unwrap();
+        worker.run_connectors();
+        worker.herder().ready().await.unwrap();
+        self.worker = Some(worker);
+    }
+
     /// Starts a worker that [`Platform::kill_worker`] can kill.
     pub(crate) async fn start_worker_apart(&mut self) {
         let apart = tokio::runtime::Runtime::new().unwrap();

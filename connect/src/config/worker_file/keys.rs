@@ -18,6 +18,8 @@ const CONFIG_REPLICAS: &str = "config.storage.replication.factor";
 const OFFSET_REPLICAS: &str = "offset.storage.replication.factor";
 const STATUS_REPLICAS: &str = "status.storage.replication.factor";
 
+const DEFAULT_REPLICAS: i16 = 3;
+
 fn common() -> ConfigDef {
     ConfigDef::new().define(ConfigKey::with_default(BOOTSTRAP, ConfigType::List, DEFAULT_BOOTSTRAP))
 }
@@ -27,16 +29,12 @@ fn name(key: &str) -> ConfigKey {
 }
 
 pub(super) fn standalone() -> ConfigDef {
-    let exactly_once = ConfigKey::optional("exactly.once.source.support", ConfigType::String);
-    common().define(name(OFFSET_FILE)).define(exactly_once.check(Validator::Custom(|value| {
-        let is_off = value.eq_ignore_ascii_case("disabled");
-        if is_off { Ok(()) } else { Err("it needs distributed mode".to_owned()) }
-    })))
+    common().define(name(OFFSET_FILE)).extend(crate::standalone::restrictions())
 }
 
 pub(super) fn distributed() -> ConfigDef {
-    let count = |key, type_, default| {
-        ConfigKey::with_default(key, type_, default).check(Validator::Custom(|value| {
+    let count = |key, type_, default: i16| {
+        ConfigKey::with_default(key, type_, default.to_string()).check(Validator::Custom(|value| {
             match value.parse::<i32>() {
                 Ok(-1 | 1..) => Ok(()),
                 _ => Err("Value must be at least 1, or -1 for the broker's default".to_owned()),
@@ -45,13 +43,13 @@ pub(super) fn distributed() -> ConfigDef {
     };
     let names = [GROUP_ID, CONFIG_TOPIC, OFFSET_TOPIC, STATUS_TOPIC].map(name);
     let replicas = [CONFIG_REPLICAS, OFFSET_REPLICAS, STATUS_REPLICAS]
-        .map(|key| count(key, ConfigType::Short, "3"));
+        .map(|key| count(key, ConfigType::Short, DEFAULT_REPLICAS));
     names
         .into_iter()
         .chain(replicas)
         .fold(common(), ConfigDef::define)
-        .define(count(OFFSET_PARTITIONS, ConfigType::Int, "25"))
-        .define(count(STATUS_PARTITIONS, ConfigType::Int, "5"))
+        .define(count(OFFSET_PARTITIONS, ConfigType::Int, 25))
+        .define(count(STATUS_PARTITIONS, ConfigType::Int, 5))
 }
 
 /// Gives a worker the group and the topics that [`distributed`] has read.
@@ -64,7 +62,8 @@ pub(super) fn set_group(config: &mut WorkerConfig, parsed: &Parsed) {
     config.status_topic = text(STATUS_TOPIC);
     config.offset_partitions = count(OFFSET_PARTITIONS).try_into().unwrap_or(-1);
     config.status_partitions = count(STATUS_PARTITIONS).try_into().unwrap_or(-1);
-    config.replication_factor = 3;
+    // For a topic without a key of its own.
+    config.replication_factor = DEFAULT_REPLICAS;
 }
 
 /// The brokers' addresses, without the names of their listeners (`PLAINTEXT://`).

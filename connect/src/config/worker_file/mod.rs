@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use super::connector::{HEADER_CONVERTER, KEY_CONVERTER, VALUE_CONVERTER};
 use super::file::{ConfigFile, FileError, FileProblem};
 use super::worker::worker_def;
-use super::{Config, ConfigDef, ConfigProblem, Parsed};
+use super::{Config, ConfigDef, ConfigProblem, Parsed, WorkerSettings};
 use crate::plugins::Plugins;
 use crate::providers::{Providers, Resolved};
 use crate::worker::WorkerConfig;
@@ -61,6 +61,10 @@ fn read(
             .map_err(|problems| file.error(problems))?;
     let def = worker_def().extend(listener::def()).extend(of_mode);
     let (parsed, mut problems) = def.parse(&resolved);
+    if problems.is_empty() {
+        // Keys that contradict each other.
+        problems.extend(WorkerSettings::new(resolved.clone()).err().unwrap_or_default());
+    }
     let mut warnings = Vec::new();
     unsupported::check(&def, &resolved, &mut problems, &mut warnings);
     problems.extend(missing_converters(&plugins, &resolved));

@@ -5,14 +5,18 @@
 
 use super::keys::{BOOTSTRAP, DEFAULT_BOOTSTRAP};
 use super::listener::NO_TLS;
+use crate::config::worker::topics::{
+    CONFIG_STORAGE, OFFSET_STORAGE, STATUS_STORAGE, is_topic_config,
+};
 use crate::config::{Config, ConfigDef, ConfigProblem};
 use crate::runtime::overrides;
 
 pub(super) const NO_CLIENT_SECURITY: &str = "this worker has neither TLS nor SASL for brokers";
 
-/// Prefixes of keys that converters, providers and the worker's topics read.
+/// Prefixes of keys that converters and providers read.
 const PASSED_ON: [&str; 4] =
     ["key.converter.", "value.converter.", "header.converter.", "config.providers."];
+const TOPICS: [&str; 3] = [CONFIG_STORAGE, OFFSET_STORAGE, STATUS_STORAGE];
 const CLIENTS: [&str; 3] = ["producer.", "consumer.", "admin."];
 
 enum Verdict {
@@ -42,6 +46,10 @@ pub(super) fn check(
 
 fn verdict(key: &str, value: &str, bootstrap: &str) -> Verdict {
     if PASSED_ON.iter().any(|prefix| key.starts_with(prefix)) {
+        return Verdict::Holds;
+    }
+    let of_topic = TOPICS.iter().find_map(|prefix| key.strip_prefix(prefix));
+    if of_topic.is_some_and(is_topic_config) {
         return Verdict::Holds;
     }
     let only = |allowed: &[&str], why: &str| {
@@ -89,7 +97,7 @@ fn client_setting(key: &str, value: &str) -> Verdict {
     let problems = match client {
         "producer" => overrides::producer(&Config::new(), &connector).err(),
         "consumer" => overrides::consumer(&Config::new(), &connector).err(),
-        _ => return Verdict::NoEffect("this worker has no such setting"),
+        _ => return Verdict::NoEffect("this worker has no such setting in this mode"),
     };
     match problems.into_iter().flatten().next() {
         None => Verdict::Holds,

@@ -1,77 +1,25 @@
-//! A topic as a log that everybody reads to its end and that anybody may append to (Kafka's `KafkaBasedLog`).
-//!
-//! What a worker has written counts only once it has read it back: so every worker sees the same records in the same
-//! order, whoever wrote them.
+//! A log in a topic.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bytes::Bytes;
 use client::{
-    ApiError, AutoOffsetReset, Client, ClientError, ConsumeError, Consumer, ConsumerConfig,
-    OffsetSpec, ProduceError, Producer, ProducerRecord, TopicPartition,
+    AutoOffsetReset, Client, ClientError, Consumer, ConsumerConfig, OffsetSpec, Producer,
+    ProducerRecord, TopicPartition,
 };
-use futures_util::future::BoxFuture;
 use protocol::Str;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use super::topics::TopicSpec;
-
-/// Why an internal topic cannot be used.
-#[derive(Debug, thiserror::Error)]
-pub enum StoreError {
-    #[error("cannot make the topic {topic}: {error}")]
-    Create { topic: String, error: ApiError },
-    #[error(
-        "the topic {topic} must have cleanup.policy=compact and has {policy}: what the worker keeps there would be lost"
-    )]
-    NotCompacted { topic: String, policy: String },
-    #[error(
-        "the topic {topic}, which config.storage.topic names, must have a single partition so that every worker reads the \
-         configurations in the same order, and has {partitions}"
-    )]
-    SeveralPartitions { topic: String, partitions: usize },
-    #[error("the topic {0} does not exist")]
-    NoTopic(String),
-    #[error(transparent)]
-    Client(#[from] ClientError),
-    #[error("cannot read {topic}: {source}")]
-    Consume { topic: String, source: ConsumeError },
-    #[error("cannot write to {topic}: {source}")]
-    Produce { topic: String, source: ProduceError },
-    #[error("{0} was not read to its end in time")]
-    Timeout(String),
-}
-
-impl StoreError {
-    /// Whether making a topic may go well later, for example when its brokers are there again.
-    pub(crate) fn is_retriable(&self) -> bool {
-        match self {
-            Self::Create { error, .. } => error.code.is_retriable(),
-            Self::Client(error) => error.is_retriable(),
-            _ => false,
-        }
-    }
-}
-
-/// A record of the log.
-#[derive(Clone, Debug)]
-pub struct LogRecord {
-    pub key: Option<Bytes>,
-    pub value: Option<Bytes>,
-}
-
-/// Takes the records in, in the order of each partition.
-pub type Reader = Box<dyn FnMut(LogRecord) -> BoxFuture<'static, ()> + Send>;
+use super::{LogRecord, Reader, StoreError};
+use crate::kafka::TopicSpec;
 
 /// The next offset to be read of each partition.
 type Positions = BTreeMap<i32, i64>;
 
-/// One log.
 #[derive(Clone, Debug)]
-pub struct TopicLog {
+pub(super) struct Topic {
     client: Client,
     producer: Producer,
     topic: Str,
@@ -91,17 +39,13 @@ const UNKNOWN_PAUSE: Duration = Duration::from_millis(50);
 /// Longest wait for a topic that was made to be known, or for the end of the log.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
-impl TopicLog {
-    /// Makes the topic if it is not there, reads it to its end, and goes on reading.
-    ///
-    /// # Errors
-    /// When the topic cannot be made, is not compacted, or cannot be read.
-    pub async fn start(
+impl Topic {
+    pub(super) async fn start(
         client: &Client,
         producer: &Producer,
         spec: &TopicSpec,
         reader: Reader,
-    ) -> Result<TopicLog, StoreError> {
+    ) -> Result<Topic, StoreError> {
         if !spec.create(&client.admin()).await? {
             check_compacted(client, &spec.name).await?;
         }
@@ -122,7 +66,7 @@ impl TopicLog {
         consumer.assign(assigned);
         let stop = CancellationToken::new();
         tokio::spawn(tail(consumer, topic.clone(), reader, sender, stop.clone()));
-        let log = TopicLog {
+        let log = Topic {
             client: client.clone(),
             producer: producer.clone(),
             topic,
@@ -133,15 +77,11 @@ impl TopicLog {
         Ok(log)
     }
 
-    pub fn topic(&self) -> &str {
+    pub(super) fn topic(&self) -> &str {
         &self.topic
     }
 
-    /// Checks that all records have one order.
-    ///
-    /// # Errors
-    /// When the topic has several partitions.
-    pub fn check_single_partition(&self) -> Result<(), StoreError> {
+    pub(super) fn check_single_partition(&self) -> Result<(), StoreError> {
         match self.positions.borrow().len() {
             0 | 1 => Ok(()),
             partitions => {
@@ -150,18 +90,14 @@ impl TopicLog {
         }
     }
 
-    /// Appends records in order and waits until they are acknowledged and read back.
-    ///
-    /// # Errors
-    /// When one of them could not be written; those before it may be.
-    pub async fn write(&self, records: Vec<(String, Option<String>)>) -> Result<(), StoreError> {
+    pub(super) async fn write(&self, records: Vec<LogRecord>) -> Result<(), StoreError> {
         let produce = |source| StoreError::Produce { topic: self.topic.to_string(), source };
         let mut deliveries = Vec::with_capacity(records.len());
-        for (key, value) in records {
+        for LogRecord { key, value } in records {
             let record = ProducerRecord {
                 topic: self.topic.clone(),
-                key: Some(Bytes::from(key)),
-                value: value.map(Bytes::from),
+                key,
+                value,
                 ..ProducerRecord::default()
             };
             deliveries.push(self.producer.send(record).await.map_err(produce)?);
@@ -177,11 +113,7 @@ impl TopicLog {
         if unknown { self.read_to_end().await } else { self.wait_for(written).await }
     }
 
-    /// Waits until everything that is in the topic now has been read.
-    ///
-    /// # Errors
-    /// When the topic's end cannot be had or is not reached.
-    pub async fn read_to_end(&self) -> Result<(), StoreError> {
+    pub(super) async fn read_to_end(&self) -> Result<(), StoreError> {
         let asked: Vec<_> = self
             .positions
             .borrow()

@@ -1,0 +1,53 @@
+//! A log that one worker has to itself, without a topic.
+
+use std::io;
+use std::sync::Arc;
+
+use tokio::sync::Mutex;
+
+use super::{LogRecord, Reader, StoreError};
+
+/// Returns when records are safe from a crash. It may block.
+pub(crate) type Save = Arc<dyn Fn(&[LogRecord]) -> io::Result<()> + Send + Sync>;
+
+#[derive(Clone)]
+pub(super) struct LocalLog {
+    pub(super) name: &'static str,
+    /// Locked during a write, so that records are saved and read in one order.
+    reader: Arc<Mutex<Reader>>,
+    /// Without it, only the reader keeps the records.
+    save: Option<Save>,
+}
+
+impl std::fmt::Debug for LocalLog {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(self.name)
+    }
+}
+
+impl LocalLog {
+    pub(super) fn new(name: &'static str, reader: Reader, save: Option<Save>) -> LocalLog {
+        LocalLog { name, reader: Arc::new(Mutex::new(reader)), save }
+    }
+
+    pub(super) async fn write(&self, records: Vec<LogRecord>) -> Result<(), StoreError> {
+        let (mut reader, save) = (Arc::clone(&self.reader).lock_owned().await, self.save.clone());
+        // A task of its own: what is saved is also read, even if the caller stops waiting.
+        let writing = tokio::spawn(async move {
+            if let Some(save) = save {
+                let records = records.clone();
+                tokio::task::spawn_blocking(move || save(&records)).await??;
+            }
+            for record in records {
+                reader(record).await;
+            }
+            Ok(())
+        });
+        writing.await.unwrap_or_else(|error| Err(error.into())).map_err(StoreError::Save)
+    }
+
+    /// Waits for the writes that have begun.
+    pub(super) async fn read_to_end(&self) {
+        drop(self.reader.lock().await);
+    }
+}

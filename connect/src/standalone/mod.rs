@@ -1,0 +1,111 @@
+//! Standalone mode: a worker without a group and without topics of its own. It keeps configurations and statuses in memory, and
+//! source offsets in a file.
+
+mod java_map;
+mod offset_file;
+
+use std::path::Path;
+use std::sync::Arc;
+
+use client::{Client, Producer};
+use parking_lot::Mutex;
+use tokio_util::sync::CancellationToken;
+
+use self::offset_file::OffsetFile;
+use crate::config::{ConfigDef, ConfigKey, ConfigType, Validator};
+use crate::herder::cluster::Role;
+use crate::herder::machine::Machine;
+use crate::herder::service::Phase;
+use crate::kafka::topic_log::Save;
+use crate::kafka::{OffsetStore, TopicLog};
+use crate::life::{self, Life};
+use crate::runtime::overrides;
+use crate::start::{Assembly, Running, Stores};
+use crate::worker::{StartError, Worker, WorkerConfig, WorkerHandle};
+
+pub use java_map::FormatError;
+pub use offset_file::OffsetFileError;
+
+/// What metrics and messages call the two logs, in the place of topics' names.
+const CONFIGS: &str = "(configurations)";
+const OFFSETS: &str = "(offsets file)";
+
+/// Why a standalone worker cannot be started.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum StandaloneError {
+    #[error(transparent)]
+    Offsets(#[from] OffsetFileError),
+    #[error(transparent)]
+    Worker(#[from] StartError),
+}
+
+/// The keys of a worker that standalone mode restricts: a file takes no part in a transaction.
+pub(crate) fn restrictions() -> ConfigDef {
+    let disabled = Validator::Custom(|value| {
+        let is_disabled = value.eq_ignore_ascii_case("disabled");
+        if is_disabled { Ok(()) } else { Err("it needs distributed mode".to_owned()) }
+    });
+    ConfigDef::new().define(
+        ConfigKey::optional("exactly.once.source.support", ConfigType::String).check(disabled),
+    )
+}
+
+impl Worker {
+    /// Starts a standalone worker with its source offsets in the file `offsets`; the group and the topics of `config` are not
+    /// used. As after [`Worker::start_idle`], no connector runs before [`WorkerHandle::run_connectors`].
+    ///
+    /// # Errors
+    /// As [`Worker::start`], and when the file is damaged, cannot be written, or is another worker's.
+    pub async fn start_standalone(
+        config: WorkerConfig,
+        offsets: &Path,
+    ) -> Result<WorkerHandle, StandaloneError> {
+        let (_, problems) = restrictions().parse(&config.properties);
+        if !problems.is_empty() {
+            return Err(StartError::Properties(problems).into());
+        }
+        let path = offsets.to_owned();
+        let opened = tokio::task::spawn_blocking(move || OffsetFile::open(&path)).await;
+        let file = opened.map_err(|error| offset_file::failed("open", offsets)(error.into()))??;
+        Ok(Worker::launch(config, |life, stop| run(life, file, stop)).await?)
+    }
+}
+
+async fn run(life: Life, file: OffsetFile, stop: CancellationToken) {
+    let client = Client::new(life.client_config.clone());
+    let producer = Producer::new(&client, overrides::patient_producer());
+    let file = Arc::new(Mutex::new(file));
+    if let Some(running) = stop.run_until_cancelled(start(&life, &client, &producer, &file)).await {
+        life.phase.send_replace(Phase::Started(Arc::clone(&running.worker)));
+        stop.cancelled().await;
+        running.close().await;
+    }
+    life.phase.send_replace(Phase::Closed);
+    life::close(&producer).await;
+    file.lock().close();
+}
+
+/// Waits for the brokers, and starts the herder.
+async fn start(
+    life: &Life,
+    client: &Client,
+    producer: &Producer,
+    file: &Arc<Mutex<OffsetFile>>,
+) -> Running {
+    let cluster = life.keep_trying(|| async { client.admin().describe_cluster().await }).await;
+    let assembly = Assembly::new(Machine::new(life.names.worker_id()), Role::default());
+    let saved = file.lock().records().collect();
+    let file = Arc::clone(file);
+    let save: Save =
+        Arc::new(move |records| file.lock().write(records).map_err(std::io::Error::other));
+    let stores = Stores {
+        client: client.clone(),
+        producer: producer.clone(),
+        cluster_id: cluster.cluster_id.unwrap_or_default(),
+        offsets: OffsetStore::local(OFFSETS, saved, save, assembly.skipped.of(OFFSETS)),
+        configs: TopicLog::local(CONFIGS, assembly.config_reader(CONFIGS), None),
+        statuses: None,
+    };
+    assembly.launch(life, stores)
+}

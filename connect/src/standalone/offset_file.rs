@@ -1,0 +1,147 @@
+//! The file of a standalone worker's source offsets (`offset.storage.file.filename`).
+//!
+//! It is replaced as a whole by a rename, so that a crash leaves the old offsets or the new ones. The lock is therefore on a
+//! file beside it, which stays.
+
+use std::fs::{self, File, TryLockError};
+use std::io::{self, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+
+use rustix::fs::{Mode, OFlags};
+
+use super::java_map::{self, Entries, FormatError};
+use crate::kafka::LogRecord;
+
+/// Room for some hundred thousand source partitions.
+const MAX_FILE_BYTES: u64 = 64 << 20;
+
+/// Why the file of offsets cannot be used.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum OffsetFileError {
+    #[error("cannot {action} {path}: {error}")]
+    Io { action: &'static str, path: PathBuf, error: io::Error },
+    #[error(
+        "another worker uses the offsets in {0}; give each its own offset.storage.file.filename"
+    )]
+    Locked(PathBuf),
+    #[error("cannot write {0}: the worker has stopped")]
+    Closed(PathBuf),
+    #[error("{0} cannot keep offsets: it is not a regular file")]
+    NotRegular(PathBuf),
+    #[error("the offsets in {0} may take at most {MAX_FILE_BYTES} bytes")]
+    TooLarge(PathBuf),
+    #[error(
+        "{path} is damaged, or is not a file of offsets: {error}. Restore it, or remove it to let all sources start over"
+    )]
+    Format { path: PathBuf, error: FormatError },
+}
+
+/// The file, locked, and what it holds.
+#[derive(Debug)]
+pub(crate) struct OffsetFile {
+    path: PathBuf,
+    entries: Entries,
+    /// None once the file is closed.
+    lock: Option<File>,
+}
+
+impl OffsetFile {
+    /// Locks and reads the file; one that is missing or empty has no offsets. Blocks.
+    pub(crate) fn open(path: &Path) -> Result<OffsetFile, OffsetFileError> {
+        // A link stays a link, and all names of a file have one lock.
+        let path = path
+            .canonicalize()
+            .or_else(|_| std::path::absolute(path))
+            .map_err(failed("find", path))?;
+        if fs::symlink_metadata(&path).is_ok_and(|metadata| !metadata.is_file()) {
+            return Err(OffsetFileError::NotRegular(path));
+        }
+        let lock = lock(&path)?;
+        let mut file = OffsetFile { entries: read(&path)?, path, lock: Some(lock) };
+        // A file that cannot be replaced is found before a source has sent anything.
+        file.write(&[])?;
+        Ok(file)
+    }
+
+    pub(crate) fn records(&self) -> impl Iterator<Item = LogRecord> {
+        let entries = self.entries.clone().into_iter();
+        entries.map(|(key, value)| LogRecord { key: Some(key), value: Some(value) })
+    }
+
+    /// Sets offsets, removes those without a value, and returns when that is on the disk. Blocks.
+    pub(crate) fn write(&mut self, records: &[LogRecord]) -> Result<(), OffsetFileError> {
+        if self.lock.is_none() {
+            return Err(OffsetFileError::Closed(self.path.clone()));
+        }
+        let mut entries = self.entries.clone();
+        for LogRecord { key, value } in records {
+            let key = key.clone().unwrap_or_default();
+            match value {
+                Some(value) => entries.insert(key, value.clone()),
+                None => entries.remove(&key),
+            };
+        }
+        let content = java_map::encode(&entries)
+            .filter(|content| content.len() as u64 <= MAX_FILE_BYTES)
+            .ok_or_else(|| OffsetFileError::TooLarge(self.path.clone()))?;
+        replace(&self.path, &content).map_err(failed("write", &self.path))?;
+        self.entries = entries;
+        Ok(())
+    }
+
+    /// Leaves the file to the next worker. A task that was abandoned can write no more.
+    pub(crate) fn close(&mut self) {
+        self.lock = None;
+    }
+}
+
+pub(super) fn failed(
+    action: &'static str,
+    path: &Path,
+) -> impl FnOnce(io::Error) -> OffsetFileError {
+    move |error| OffsetFileError::Io { action, path: path.to_owned(), error }
+}
+
+fn lock(path: &Path) -> Result<File, OffsetFileError> {
+    // Kafka's example puts the file in /tmp, where anybody can make a link of this name.
+    let flags = OFlags::CREATE | OFlags::RDWR | OFlags::NOFOLLOW | OFlags::CLOEXEC;
+    let name = path.with_added_extension("lock");
+    let opened = rustix::fs::open(&name, flags, Mode::from_raw_mode(0o666));
+    let file = File::from(opened.map_err(io::Error::from).map_err(failed("open", &name))?);
+    match file.try_lock() {
+        Ok(()) => Ok(file),
+        Err(TryLockError::WouldBlock) => Err(OffsetFileError::Locked(path.to_owned())),
+        Err(TryLockError::Error(error)) => Err(failed("lock", &name)(error)),
+    }
+}
+
+fn read(path: &Path) -> Result<Entries, OffsetFileError> {
+    match fs::metadata(path).map(|metadata| metadata.len()) {
+        Ok(0) => Ok(Entries::new()),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Entries::new()),
+        Ok(length) if length > MAX_FILE_BYTES => Err(OffsetFileError::TooLarge(path.to_owned())),
+        _ => java_map::decode(&fs::read(path).map_err(failed("read", path))?)
+            .map_err(|error| OffsetFileError::Format { path: path.to_owned(), error }),
+    }
+}
+
+fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
+    let new = path.with_added_extension("new");
+    // What a crash has left is removed and not opened: it could be a link, too.
+    match fs::remove_file(&new) {
+        Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
+        _ => {}
+    }
+    let mut file = File::create_new(&new)?;
+    if let Ok(old) = fs::metadata(path) {
+        file.set_permissions(old.permissions())?;
+    }
+    file.write_all(content)?;
+    file.sync_all()?;
+    fs::rename(&new, path)?;
+    File::open(path.parent().unwrap_or(path))?.sync_all()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,58 @@
+use std::os::unix::fs::{PermissionsExt, symlink};
+
+use super::*;
+
+fn record(key: &'static str, value: Option<&'static str>) -> LogRecord {
+    LogRecord { key: Some(key.into()), value: value.map(Into::into) }
+}
+
+fn keys(file: &OffsetFile) -> Vec<bytes::Bytes> {
+    file.records().filter_map(|record| record.key).collect()
+}
+
+#[test]
+fn offsets_outlive_the_worker_and_what_a_crash_left_beside_them() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("connect.offsets");
+    let mut file = OffsetFile::open(&path).unwrap();
+    file.write(&[record("a", Some("1")), record("b", Some("2"))]).unwrap();
+    file.write(&[record("a", None)]).unwrap();
+    file.close();
+    assert!(matches!(file.write(&[record("b", None)]), Err(OffsetFileError::Closed(_))));
+    fs::write(dir.path().join("connect.offsets.new"), "torn").unwrap();
+    assert_eq!(keys(&OffsetFile::open(&path).unwrap()), ["b"]);
+}
+
+#[test]
+fn a_link_and_permissions_stay_and_a_second_worker_is_refused_under_any_name() {
+    let dir = tempfile::tempdir().unwrap();
+    let (path, link) = (dir.path().join("offsets"), dir.path().join("link"));
+    fs::write(&path, "").unwrap();
+    fs::set_permissions(&path, fs::Permissions::from_mode(0o600)).unwrap();
+    symlink(&path, &link).unwrap();
+    let _first = OffsetFile::open(&link).unwrap();
+    assert!(link.is_symlink());
+    assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
+    assert!(matches!(OffsetFile::open(&path), Err(OffsetFileError::Locked(_))));
+}
+
+#[test]
+fn what_is_not_a_file_of_offsets_is_refused_and_left_as_it_is() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("notes.txt");
+    fs::write(&path, "mine").unwrap();
+    assert!(matches!(OffsetFile::open(&path), Err(OffsetFileError::Format { .. })));
+    assert_eq!(fs::read_to_string(&path).unwrap(), "mine");
+    assert!(matches!(OffsetFile::open(dir.path()), Err(OffsetFileError::NotRegular(_))));
+}
+
+#[test]
+fn a_write_that_fails_changes_nothing() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut file = OffsetFile::open(&dir.path().join("offsets")).unwrap();
+    fs::create_dir(dir.path().join("offsets.new")).unwrap();
+    assert!(file.write(&[record("a", Some("1"))]).is_err());
+    fs::remove_dir(dir.path().join("offsets.new")).unwrap();
+    file.write(&[record("b", Some("2"))]).unwrap();
+    assert_eq!(keys(&file), ["b"]);
+}
