@@ -1,10 +1,13 @@
 //! The command line's shape: the list of commands and the flags that all of them have.
 
+use std::ffi::OsString;
+use std::path::Path;
+
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
 use crate::commands::{
-    app, broker, completions, connect, consume, file, group, operator, plan, produce, registry,
-    streams, topic, up, verify,
+    app, broker, completions, connect, connect_distributed, connect_standalone, consume, file,
+    group, operator, plan, produce, registry, streams, topic, up, verify,
 };
 
 const EXAMPLES: &str = "\
@@ -62,6 +65,8 @@ pub(crate) enum Command {
     App(app::AppArgs),
     Broker(broker::BrokerArgs),
     Connect(connect::ConnectArgs),
+    ConnectStandalone(connect_standalone::StandaloneArgs),
+    ConnectDistributed(connect_distributed::DistributedArgs),
     Registry(registry::RegistryArgs),
     Streams(streams::StreamsArgs),
     Operator(operator::OperatorArgs),
@@ -75,6 +80,8 @@ impl Command {
         match self {
             Self::Broker(_)
             | Self::Connect(_)
+            | Self::ConnectStandalone(_)
+            | Self::ConnectDistributed(_)
             | Self::Registry(_)
             | Self::Streams(_)
             | Self::Operator(_) => "info",
@@ -82,6 +89,20 @@ impl Command {
             _ => "error",
         }
     }
+}
+
+/// The commands that have the names of Kafka's scripts.
+const SCRIPTS: [&str; 2] = ["connect-standalone", "connect-distributed"];
+
+/// The process's arguments. A program that is called by the name of one of Kafka's scripts runs that command.
+pub(crate) fn arguments() -> Vec<OsString> {
+    let mut arguments: Vec<OsString> = std::env::args_os().collect();
+    let name = arguments.first().and_then(|program| Path::new(program).file_name()?.to_str());
+    let name = name.map(|name| name.strip_suffix(".sh").unwrap_or(name));
+    if let Some(script) = SCRIPTS.into_iter().find(|script| Some(*script) == name) {
+        arguments.splice(..1, ["vltava".into(), script.into()]);
+    }
+    arguments
 }
 
 #[cfg(test)]

@@ -30,7 +30,7 @@ use clap::Parser;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    let cli = args::Cli::parse();
+    let cli = args::Cli::parse_from(args::arguments());
     let console = console::Console::new();
     logging::init(&cli.logging, cli.command.default_log_level(), &console);
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {

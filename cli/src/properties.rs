@@ -3,26 +3,14 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use anyhow::{Context, bail};
-use connect::config::properties::parse;
-
-/// Larger than any configuration.
-const MAX_FILE_BYTES: u64 = 1 << 20;
+use connect::config::ConfigFile;
 
 /// Reads `path`.
 ///
 /// # Errors
 /// When the file cannot be read, is too large or is no text, or Java would refuse it.
 pub(crate) fn read(path: &Path) -> anyhow::Result<BTreeMap<String, String>> {
-    let wrong = || format!("cannot read {}", path.display());
-    let size = std::fs::metadata(path).with_context(wrong)?.len();
-    if size > MAX_FILE_BYTES {
-        bail!(
-            "{} has {size} bytes; a properties file has at most {MAX_FILE_BYTES}",
-            path.display()
-        );
-    }
-    parse(std::fs::read(path).with_context(wrong)?).with_context(wrong)
+    Ok(ConfigFile::read(path)?.config)
 }
 
 /// `KEY=VALUE`, as given on a command line.
@@ -40,6 +28,7 @@ pub(crate) fn parse_pair(text: &str) -> Result<(String, String), String> {
 
 #[cfg(test)]
 mod tests {
+    use connect::config::properties::parse;
     use proptest::prelude::*;
 
     use super::*;

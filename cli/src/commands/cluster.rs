@@ -1,4 +1,4 @@
-//! The flag that all Kafka tools share: where the cluster is.
+//! The flag that all tools and workers share: where the cluster is.
 
 use clap::Args;
 use client::{Client, ClientConfig};

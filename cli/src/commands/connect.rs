@@ -4,9 +4,12 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use ::connect::{Worker, WorkerConfig};
+use ::connect::config::WorkerFile;
+use ::connect::{Worker, WorkerConfig, WorkerHandle};
 use clap::Args;
+use tokio_util::sync::CancellationToken;
 
+use super::cluster::ClusterArgs;
 use crate::{connect_topics, plugins, properties, shutdown};
 
 const EXAMPLES: &str = "\
@@ -20,15 +23,8 @@ Examples:
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct ConnectArgs {
-    /// Addresses of brokers, separated by commas; one that answers is enough
-    #[arg(
-        short,
-        long,
-        env = "VLTAVA_BOOTSTRAP",
-        value_name = "HOST:PORT",
-        default_value = "127.0.0.1:9092"
-    )]
-    bootstrap: String,
+    #[command(flatten)]
+    cluster: ClusterArgs,
     /// Address of the REST API
     #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:8083")]
     rest_listen: SocketAddr,
@@ -59,13 +55,26 @@ pub(crate) async fn run(args: ConnectArgs) -> anyhow::Result<ExitCode> {
         advertised_url: args.advertise_url,
         properties: settings,
         plugins: plugins::all(),
-        ..WorkerConfig::local(&args.bootstrap, args.files_dir)
+        ..WorkerConfig::local(&args.cluster.bootstrap, args.files_dir)
     };
     connect_topics::take(&mut config).map_err(anyhow::Error::msg)?;
     if let Some(group) = args.group_id {
         config.group_id = group;
     }
-    let worker = Worker::start(config).await?;
+    serve(Worker::start(config).await?, &stop).await
+}
+
+pub(super) fn log_warnings(file: &WorkerFile) {
+    for warning in &file.warnings {
+        tracing::warn!("{warning}");
+    }
+}
+
+/// Lets a worker run until `stop`.
+pub(super) async fn serve(
+    worker: WorkerHandle,
+    stop: &CancellationToken,
+) -> anyhow::Result<ExitCode> {
     tracing::info!(rest = %worker.rest_addr(), "the Connect worker serves");
     stop.cancelled().await;
     worker.shutdown().await;

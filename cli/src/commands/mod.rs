@@ -5,6 +5,8 @@ pub(crate) mod broker;
 mod cluster;
 pub(crate) mod completions;
 pub(crate) mod connect;
+pub(crate) mod connect_distributed;
+pub(crate) mod connect_standalone;
 pub(crate) mod consume;
 pub(crate) mod file;
 pub(crate) mod group;
@@ -38,6 +40,8 @@ pub(crate) async fn run(command: Command, console: &Console) -> anyhow::Result<E
         Command::App(args) => app::run(args, console),
         Command::Broker(args) => broker::run(args).await,
         Command::Connect(args) => connect::run(args).await,
+        Command::ConnectStandalone(args) => connect_standalone::run(args).await,
+        Command::ConnectDistributed(args) => connect_distributed::run(args).await,
         Command::Registry(args) => registry::run(args).await,
         Command::Streams(args) => streams::run(args).await,
         Command::Operator(args) => operator::run(args).await,

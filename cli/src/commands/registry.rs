@@ -5,6 +5,8 @@ use std::process::ExitCode;
 
 use clap::Args;
 
+use super::cluster::ClusterArgs;
+
 const EXAMPLES: &str = "\
 Examples:
   vltava registry --bootstrap 127.0.0.1:9092
@@ -16,15 +18,8 @@ Examples:
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct RegistryArgs {
-    /// Addresses of brokers, separated by commas; one that answers is enough
-    #[arg(
-        short,
-        long,
-        env = "VLTAVA_BOOTSTRAP",
-        value_name = "HOST:PORT",
-        default_value = "127.0.0.1:9092"
-    )]
-    bootstrap: String,
+    #[command(flatten)]
+    cluster: ClusterArgs,
     /// Address of the REST API
     #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:8081")]
     listen: SocketAddr,
@@ -57,7 +52,7 @@ pub(crate) async fn run(args: RegistryArgs) -> anyhow::Result<ExitCode> {
     use ::registry::{Registry, RegistryConfig};
 
     let stop = crate::shutdown::on_signal()?;
-    let mut config = RegistryConfig::new(&args.bootstrap);
+    let mut config = RegistryConfig::new(&args.cluster.bootstrap);
     config.listen = args.listen;
     config.advertised_url = args.advertise_url;
     config.topic = args.topic;

@@ -8,6 +8,7 @@ use ::streams::{Worker, WorkerConfig};
 use anyhow::{Context, bail};
 use clap::Args;
 
+use super::cluster::ClusterArgs;
 use crate::shutdown;
 use crate::up::apps;
 
@@ -26,15 +27,8 @@ pub(crate) struct StreamsArgs {
     /// File with the StreamsApp
     #[arg(long, value_name = "FILE")]
     app: PathBuf,
-    /// Addresses of brokers, separated by commas; one that answers is enough
-    #[arg(
-        short,
-        long,
-        env = "VLTAVA_BOOTSTRAP",
-        value_name = "HOST:PORT",
-        default_value = "127.0.0.1:9092"
-    )]
-    bootstrap: String,
+    #[command(flatten)]
+    cluster: ClusterArgs,
     /// Where state is kept; what is lost is read again from Kafka
     #[arg(long, value_name = "DIR")]
     state_dir: PathBuf,
@@ -53,7 +47,7 @@ pub(crate) async fn run(args: StreamsArgs) -> anyhow::Result<ExitCode> {
         bail!("{} holds {} StreamsApps; it must hold one", args.app.display(), found.apps.len());
     };
     let config = WorkerConfig {
-        bootstrap: args.bootstrap,
+        bootstrap: args.cluster.bootstrap,
         application_id: app.application_id().to_owned(),
         state_dir: args.state_dir,
         topology: app.topology.clone(),

@@ -1,5 +1,7 @@
 //! A broker, a schema registry and a Connect worker as processes, between real databases.
 
+mod kafkas_files;
 mod orders;
 mod platform;
 mod postgres;
+mod reference;

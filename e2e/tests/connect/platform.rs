@@ -68,23 +68,27 @@ impl Platform {
     }
 
     pub(crate) fn get(&self, part: Part, path: &str) -> Result<Value> {
-        Ok(serde_json::from_str(&process::run(&mut self.curl(part, path), "")?)?)
+        get(self.address(part), path)
     }
 
     pub(crate) fn put_connector(&self, name: &str, config: &Value) -> Result<()> {
-        let mut curl = self.curl(Part::Worker, &format!("/connectors/{name}/config"));
+        let mut curl = curl(self.address(Part::Worker), &format!("/connectors/{name}/config"));
         curl.args(["-X", "PUT", "-H", "Content-Type: application/json", "--data-binary", "@-"]);
         wait::until(name, DEADLINE, || process::run(&mut curl, &config.to_string())).map(drop)
-    }
-
-    fn curl(&self, part: Part, path: &str) -> Command {
-        let mut curl = Command::new("curl");
-        curl.args(["-sS", "--fail-with-body", "--noproxy", "*"]);
-        curl.arg(format!("http://{}{path}", self.address(part)));
-        curl
     }
 
     pub(crate) fn log(&self, part: Part) -> String {
         self.servers[part as usize].log()
     }
+}
+
+pub(crate) fn get(address: SocketAddr, path: &str) -> Result<Value> {
+    Ok(serde_json::from_str(&process::run(&mut curl(address, path), "")?)?)
+}
+
+fn curl(address: SocketAddr, path: &str) -> Command {
+    let mut curl = Command::new("curl");
+    curl.args(["-sS", "--fail-with-body", "--noproxy", "*"]);
+    curl.arg(format!("http://{address}{path}"));
+    curl
 }
