@@ -106,9 +106,15 @@ impl Server {
         Ok(())
     }
 
+    /// Sends it a signal, such as `STOP`.
+    pub fn signal(&self, name: &str) -> Result<()> {
+        process::run(Command::new("kill").args(["-s", name, &self.child.id().to_string()]), "")
+            .map(drop)
+    }
+
     /// SIGTERM, as Kubernetes and service managers do; fails if it does not end with success.
     pub fn terminate(mut self) -> Result<()> {
-        process::run(Command::new("kill").arg(self.child.id().to_string()), "")?;
+        self.signal("TERM")?;
         let status = wait::until("it to end after SIGTERM", STOP_DEADLINE, || {
             self.child.try_wait()?.context("it still runs")
         })

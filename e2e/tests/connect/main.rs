@@ -1,5 +1,6 @@
 //! A broker, a schema registry and a Connect worker as processes, between real databases.
 
+mod group;
 mod kafkas_files;
 mod orders;
 mod platform;

@@ -24,5 +24,8 @@ pub(crate) fn run() -> Result<()> {
             .env("KAFKA_CLASSPATH", kafka.classpath())
             .env("LIBRDKAFKA_PYTHON", python),
     )?;
-    super::e2e("connect", &[("VLTAVA", dist::binary()?.into())])
+    super::e2e(
+        "connect",
+        &[("VLTAVA", dist::binary()?.into()), ("KAFKA_CLASSPATH", kafka.classpath().into())],
+    )
 }

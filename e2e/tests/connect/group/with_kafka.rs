@@ -1,0 +1,68 @@
+//! Promise: connectors move from Kafka's workers to ours and back, with their offsets and states, while both are in one group.
+
+use anyhow::{Context, Result, ensure};
+use e2e::vltava::free_address;
+
+use super::{Group, SETTINGS, Worker};
+
+#[test]
+fn connectors_move_from_kafkas_worker_to_ours_and_back() -> Result<()> {
+    let mut group = Group::start(1)?;
+    let kafkas = kafkas_worker(&group)?;
+    group.append(10)?;
+    group.create_pipeline(&kafkas, 0)?;
+    group.until_copied()?;
+
+    // Kafka's worker leads.
+    let ours = group.worker(free_address()?)?;
+    add_pipelines(&mut group, &ours, &kafkas)?;
+    ours.put("/connectors/source-0/pause", None)?;
+    // Kafka's worker ends with the status of its signal.
+    kafkas.server.signal("TERM")?;
+    let tasks = group.until_shared(&[&ours])?;
+    ensure!(tasks["source-0"]["state"] == "PAUSED", "{tasks:?}");
+    ours.put("/connectors/source-0/resume", None)?;
+    copy_more(&mut group)?;
+
+    // Ours leads.
+    let kafkas = kafkas_worker(&group)?;
+    add_pipelines(&mut group, &kafkas, &ours)?;
+    ours.server.terminate()?;
+    group.until_shared(&[&kafkas])?;
+    copy_more(&mut group)
+}
+
+/// The follower forwards the new connectors, and signs the task configurations of those that it is assigned.
+fn add_pipelines(group: &mut Group, follower: &Worker, leader: &Worker) -> Result<()> {
+    group.until_shared(&[follower, leader])?;
+    let new = group.pipelines;
+    std::fs::copy(group.file("in", 0), group.file("in", new))?;
+    group.create_pipeline(follower, new)?;
+    group.pipelines += 1;
+    group.until_shared(&[follower, leader])?;
+    copy_more(group)
+}
+
+/// No worker is killed, so nothing is copied twice.
+fn copy_more(group: &mut Group) -> Result<()> {
+    group.append(10)?;
+    for numbers in group.until_copied()? {
+        ensure!(numbers == (0..group.lines).collect::<Vec<_>>(), "{numbers:?}");
+    }
+    Ok(())
+}
+
+fn kafkas_worker(group: &Group) -> Result<Worker> {
+    let classpath = std::env::var("KAFKA_CLASSPATH")
+        .context("KAFKA_CLASSPATH names no jars: run `cargo xtask test`")?;
+    let (rest, broker) = (free_address()?, group.broker);
+    let file = group.dir.path().join("worker.properties");
+    let own = format!(
+        "bootstrap.servers={broker}\nlisteners=http://{rest}\nplugin.discovery=service_load\n"
+    );
+    std::fs::write(&file, own + SETTINGS)?;
+    let mut command = std::process::Command::new("java");
+    command.args(["-XX:TieredStopAtLevel=1", "-Xmx256m", "-cp", &classpath]);
+    command.arg("org.apache.kafka.connect.cli.ConnectDistributed").arg(file);
+    group.run(command, rest)
+}
