@@ -7,10 +7,11 @@
 //! | [`many`] | many seeds over all cores |
 //! | [`metadata_crash`] | the metadata log through crashes: every answered command is there, none is half there |
 //! | [`cluster`] | whole clusters: quorum, controllers, replicas, producers, consumers, groups, reassignments |
+//! | [`connect`] | Connect workers and their group's coordinator: no task runs twice at a time, all run after healing |
 //! | [`quorum`](mod@quorum) | a whole metadata quorum: network, clocks, disks, changes of the voters |
 //! | `network`, `clock`, `seams`, `metadata_check` | what the worlds share |
 //!
-//! The scenarios run the product's own code (`storage`, `quorum`) and know no time but their own steps: the same seed
+//! The scenarios run the product's own code (`storage`, `quorum`, `connect-group`) and know no time but their own steps: the same seed
 //! gives the same run.
 //!
 //! A scenario that cannot fail proves nothing, so each can be told to break a rule ([`Planted`], [`quorum::Bug`](mod@quorum)); tests check that the
@@ -18,6 +19,7 @@
 
 mod clock;
 pub mod cluster;
+pub mod connect;
 pub mod disk;
 pub mod log_crash;
 pub mod many;

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use crate::cluster::{self, Bug, Scenario};
-use crate::{Violation, quorum};
+use crate::{Violation, connect, quorum};
 
 /// What many seeds of one scenario gave.
 #[derive(Debug)]
@@ -29,13 +29,15 @@ pub enum What {
     Quorum,
     /// A whole cluster.
     Cluster(Scenario),
+    /// Connect workers and their coordinator.
+    Connect,
 }
 
 impl What {
-    /// The quorum, and the cluster's scenarios.
+    /// The quorum, the cluster's scenarios, and Connect.
     pub fn all() -> Vec<What> {
         let clusters = Scenario::ALL.into_iter().map(What::Cluster);
-        std::iter::once(What::Quorum).chain(clusters).collect()
+        std::iter::once(What::Quorum).chain(clusters).chain([What::Connect]).collect()
     }
 
     /// As the command line calls it.
@@ -43,13 +45,14 @@ impl What {
         match self {
             What::Quorum => "quorum",
             What::Cluster(scenario) => scenario.name(),
+            What::Connect => "connect",
         }
     }
 
     /// The command that runs a seed again.
     pub fn again(self, seed: u64) -> String {
         let what = match self {
-            What::Quorum => "quorum".to_owned(),
+            What::Quorum | What::Connect => self.name().to_owned(),
             What::Cluster(scenario) => format!("cluster --scenario {}", scenario.name()),
         };
         format!("cargo run --release -p sim -- {what} --first {seed} --seeds 1 --trace")
@@ -59,6 +62,7 @@ impl What {
     fn run(self, seed: u64) -> Result<u64, Violation> {
         match self {
             What::Quorum => quorum::run(seed, None, false).map(|report| report.simulated_ms),
+            What::Connect => connect::run(seed, None, false).map(|report| report.simulated_ms),
             What::Cluster(scenario) => {
                 cluster::run(scenario, seed, None, false).map(|report| report.simulated_ms)
             }

@@ -1,6 +1,7 @@
 //! Fixed seeds of every scenario. More of them: `cargo run --release -p sim -- --seeds N`.
 
 mod cluster;
+mod connect;
 mod faults;
 mod lives;
 mod quorum;

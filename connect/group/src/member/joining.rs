@@ -38,7 +38,7 @@ impl Member {
     }
 
     pub(super) fn started_but_not_owned(&self) -> impl Iterator<Item = &Job> {
-        self.running.iter().chain(&self.stopping).filter(|job| !self.owned.contains(job))
+        self.stopping.iter().chain(&self.running).filter(|job| !self.owned.contains(job))
     }
 
     /// The protocols for a JoinGroup that is sent now, best first, each with the worker's state.

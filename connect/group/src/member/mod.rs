@@ -35,7 +35,8 @@ pub struct Settings {
     pub protocol: Protocol,
     /// `session.timeout.ms`, as sent in JoinGroup.
     pub session_timeout_ms: u32,
-    /// `rebalance.timeout.ms`, as sent in JoinGroup.
+    /// `rebalance.timeout.ms`, as sent in JoinGroup. Jobs stop when a rebalance takes nearly so long, and one that waits for
+    /// a dead worker takes a session timeout: this should be well above that.
     pub rebalance_timeout_ms: u32,
     /// `scheduled.rebalance.max.delay.ms`
     pub max_delay_ms: u32,

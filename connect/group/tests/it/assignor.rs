@@ -1,0 +1,107 @@
+use connect_group::assignor::{Assignor, Worker};
+use connect_group::{Job, Protocol};
+
+use crate::group::{DELAY_MS, Group, assigned, revoked};
+use crate::{connectors, work};
+
+#[test]
+fn the_eager_leader_deals_out_connectors_and_then_tasks() {
+    let workers = ["w0", "w1"].map(|url| Worker { url: url.into(), owned: work("") });
+    let mut assignor = Assignor::new(DELAY_MS);
+    let round = assignor.assign(Protocol::Eager, &work("a b c a-0 b-0 b-1"), &workers, 0);
+    assert_eq!(round.changes[0].assigned, work("a c b-0"));
+    assert_eq!(round.changes[1].assigned, work("b a-0 b-1"));
+    assert_eq!(assignor.owner_url(&Job::Connector("b".into())), Some("w1"));
+}
+
+#[test]
+fn a_new_worker_gets_a_part_of_every_connector_in_the_second_round() {
+    let mut group = Group::new(connectors(6, 6), 2);
+    group.join("new");
+    let (first, second) = (group.round(), group.round());
+    assert_eq!((assigned(&first), revoked(&first)), (0, 2 + 12));
+    assert_eq!((assigned(&second), revoked(&second)), (2 + 12, 0));
+    group.assert_done();
+    for worker in &group.workers {
+        for connector in 0..6 {
+            let is_of = |job: &&Job| job.is_task() && job.connector() == format!("c{connector}");
+            assert_eq!(worker.owned.iter().filter(is_of).count(), 2, "{worker:?}");
+        }
+    }
+}
+
+#[test]
+fn jobs_wait_for_a_missing_worker_until_the_delay_is_over() {
+    let mut group = Group::new(connectors(3, 3), 3);
+    let gone = group.workers.remove(1);
+    assert_eq!(group.round().delay_ms, DELAY_MS);
+    assert_eq!(group.assignor.owner_url(gone.owned.first().unwrap()), None);
+    group.now = 400;
+    group.configured.extend(work("new new-0"));
+    let round = group.round();
+    assert_eq!((assigned(&round), round.delay_ms), (2, 600), "only what is new does not wait");
+    group.now = 1_000;
+    assert_eq!(assigned(&group.round()), gone.owned.len());
+    group.assert_done();
+}
+
+#[test]
+fn without_a_delay_or_a_memory_jobs_move_at_once() {
+    for has_delay in [false, true] {
+        let mut group = Group::new(connectors(3, 3), 3);
+        group.assignor = Assignor::new(if has_delay { DELAY_MS } else { 0 });
+        group.round();
+        group.workers.pop();
+        if has_delay {
+            group.assignor.forget();
+        }
+        assert_eq!(assigned(&group.round()), 4);
+        group.assert_done();
+    }
+}
+
+#[test]
+fn a_restarted_worker_gets_its_jobs_back_without_waiting() {
+    let mut group = Group::new(connectors(5, 4), 3);
+    let before = group.workers.remove(2);
+    group.round();
+    group.join(&before.url);
+    assert_eq!(group.round().delay_ms, 0);
+    assert_eq!(group.workers[2], before);
+    group.assert_done();
+}
+
+#[test]
+fn each_missing_worker_has_a_delay_of_its_own() {
+    let mut group = Group::new(connectors(3, 3), 3);
+    group.workers.pop();
+    group.round();
+    group.now = 700;
+    group.workers.pop();
+    assert_eq!(group.round().delay_ms, 300);
+    group.now = 1_000;
+    let round = group.round();
+    assert_eq!((assigned(&round), round.delay_ms), (4, 700));
+}
+
+#[test]
+fn deleted_jobs_and_duplicates_are_revoked_by_a_leader_that_never_saw_them() {
+    let mut group = Group::new(work("a a-0 a-1"), 2);
+    group.assignor.forget();
+    group.workers[0].owned = work("a a-0 gone");
+    group.workers[1].owned = work("a-0 a-1 gone-0");
+    let round = group.round();
+    assert_eq!(round.changes[0].revoked, work("a-0 gone"));
+    assert_eq!(round.changes[1].revoked, work("a-0 gone-0"));
+    assert_eq!(group.round().changes[0].assigned, work("a-0"));
+    group.assert_done();
+}
+
+#[test]
+fn ten_thousand_tasks_are_shared() {
+    let mut group = Group::new(connectors(100, 100), 19);
+    group.join("new");
+    assert_eq!(revoked(&group.round()), 5 + 500);
+    group.round();
+    group.assert_done();
+}

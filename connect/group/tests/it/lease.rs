@@ -1,0 +1,50 @@
+//! The session timeout is 10 seconds here, and the rebalance timeout 60.
+
+use connect_group::Action::{Rejoin, Start, Stop};
+use connect_group::Heartbeat::{Accepted, Rebalancing};
+
+use crate::member::{assignment, claims, running, stopped, sync};
+use crate::work;
+
+#[test]
+fn the_right_to_run_counts_from_when_a_heartbeat_was_sent() {
+    let mut member = running();
+    assert_eq!(member.may_run_until(), Some(9_000));
+    member.heartbeat_answered(Accepted, 3_000, 8_000);
+    assert_eq!(member.may_run_until(), Some(12_000));
+    assert!(member.may_run(11_999) && !member.may_run(12_000));
+}
+
+#[test]
+fn heartbeats_do_not_outlast_the_rebalance_timeout() {
+    for answer in [Accepted, Rebalancing] {
+        let mut member = running();
+        member.prepare_join();
+        (1..30).for_each(|beat| member.heartbeat_answered(answer, beat * 3_000, beat * 3_000));
+        assert_eq!(member.may_run_until(), Some(54_000));
+    }
+}
+
+#[test]
+fn a_worker_whose_right_has_ended_resumes_only_after_it_has_joined() {
+    let mut member = running();
+    member.heartbeat_answered(Accepted, 20_000, 20_001);
+    assert_eq!(member.poll(20_001), [Stop(work("a a-0")), Rejoin]);
+    stopped(&mut member, "a a-0");
+    assert_eq!(claims(&mut member), work("a a-0"));
+    sync(&mut member, assignment("", ""), 21_000);
+    assert_eq!(member.poll(21_000), [Start(work("a a-0"))]);
+}
+
+#[test]
+fn nothing_runs_until_the_jobs_of_a_lost_membership_have_stopped() {
+    let mut member = running();
+    member.lost();
+    assert_eq!(member.poll(1), [Stop(work("a a-0"))]);
+    assert_eq!(claims(&mut member), work(""));
+    sync(&mut member, assignment("a a-1", ""), 2);
+    stopped(&mut member, "a-0");
+    assert_eq!((member.poll(3), member.may_run_until()), (vec![], None));
+    stopped(&mut member, "a");
+    assert_eq!(member.poll(4), [Start(work("a a-1"))]);
+}

@@ -1,0 +1,161 @@
+use connect_group::Action::{Leave, ReadConfigs, Rejoin, Start, Stop};
+use connect_group::{Assignment, Member, Protocol, Settings, Synced, Work, WorkerState};
+
+use crate::work;
+
+const OFFSET: i64 = 5;
+
+fn settings() -> Settings {
+    Settings {
+        url: "http://me/".into(),
+        protocol: Protocol::Sessioned,
+        session_timeout_ms: 10_000,
+        rebalance_timeout_ms: 60_000,
+        max_delay_ms: 1_000,
+        catch_up_timeout_ms: 3_000,
+        is_static: false,
+    }
+}
+
+fn new_member(settings: Settings) -> Member {
+    let mut member = Member::new(settings).unwrap();
+    member.config_read(OFFSET, work("a a-0 a-1"));
+    member
+}
+
+pub(crate) fn assignment(assigned: &str, revoked: &str) -> Assignment {
+    let (assigned, revoked) = (work(assigned), work(revoked));
+    Assignment { config_offset: OFFSET, assigned, revoked, ..Assignment::default() }
+}
+
+fn sync_as(member: &mut Member, protocol: Protocol, is_leader: bool, sent: Assignment, now: u64) {
+    let assignment = &sent.encode(protocol).unwrap();
+    let synced = Synced { generation: 1, protocol, is_leader, assignment, sent_at: now };
+    member.assigned(synced, now).unwrap();
+}
+
+pub(crate) fn sync(member: &mut Member, assignment: Assignment, now: u64) {
+    sync_as(member, Protocol::Sessioned, false, assignment, now);
+}
+
+/// A follower that has started `a` and `a-0` at time 0.
+pub(crate) fn running() -> Member {
+    let mut member = new_member(settings());
+    sync(&mut member, assignment("a a-0", ""), 0);
+    assert_eq!(member.poll(0), [Start(work("a a-0"))]);
+    member
+}
+
+pub(crate) fn stopped(member: &mut Member, jobs: &str) {
+    work(jobs).iter().for_each(|job| member.stopped(job));
+}
+
+/// What the member says it has when it joins.
+pub(crate) fn claims(member: &mut Member) -> Work {
+    let state = WorkerState::decode(&member.protocols()[0].1).unwrap();
+    state.assignment.unwrap_or_default().assigned
+}
+
+#[test]
+fn a_revoked_job_stops_before_the_worker_joins_without_it() {
+    let mut member = running();
+    sync(&mut member, assignment("a-1", "a-0"), 1);
+    assert_eq!(member.poll(1), [Stop(work("a-0")), Start(work("a-1")), Rejoin]);
+    member.prepare_join();
+    assert!(!member.may_join());
+    stopped(&mut member, "a-0");
+    assert!(member.may_join());
+    assert_eq!(claims(&mut member), work("a a-1"));
+    assert_eq!(member.poll(2), []);
+}
+
+#[test]
+fn an_eager_worker_stops_everything_before_it_joins() {
+    let mut member = new_member(settings());
+    sync_as(&mut member, Protocol::Eager, false, assignment("a", ""), 0);
+    member.poll(0);
+    member.prepare_join();
+    assert_eq!(member.poll(1), [Stop(work("a"))]);
+    assert!(!member.may_join() && !member.keeps_while_joining());
+}
+
+#[test]
+fn only_new_or_deleted_jobs_make_a_worker_join_again() {
+    let mut member = running();
+    member.config_read(OFFSET + 1, work("a a-0 a-1"));
+    assert_eq!(member.poll(1), []);
+    member.config_read(OFFSET + 2, work("a"));
+    assert_eq!(member.poll(1), [Stop(work("a-0")), Rejoin]);
+    assert!(member.is_rebalancing());
+}
+
+#[test]
+fn a_worker_catches_up_before_it_starts_and_leaves_if_it_cannot() {
+    let mut member = running();
+    let ahead = Assignment { config_offset: 9, ..assignment("a-1", "") };
+    sync(&mut member, ahead.clone(), 0);
+    assert_eq!(member.poll(0), [ReadConfigs]);
+    member.config_read(9, work("a a-0 a-1"));
+    assert_eq!(member.poll(1), [Start(work("a-1"))]);
+
+    let mut member = running();
+    sync(&mut member, ahead, 0);
+    member.poll(0);
+    assert_eq!(member.next_deadline(0), Some(3_000));
+    assert_eq!(member.poll(3_000), [Stop(work("a a-0"))]);
+    assert!(member.is_alive(), "until its jobs have stopped");
+    stopped(&mut member, "a a-0");
+    assert_eq!(member.poll(3_001), []);
+    assert!(!member.is_alive());
+    member.config_read(9, work("a"));
+    assert_eq!(member.poll(3_002), [Rejoin]);
+    assert!(member.is_alive());
+}
+
+#[test]
+fn a_leader_that_is_behind_assigns_nothing_and_tries_again_when_it_has_caught_up() {
+    let mut leader = new_member(settings());
+    let own = leader.protocols().remove(0).1;
+    let ahead = WorkerState { url: "http://other/".into(), config_offset: 9, assignment: None };
+    let ahead = ahead.encode(Protocol::Sessioned).unwrap();
+    let members = [("me", &own[..]), ("other", &ahead[..]), ("stranger", &[1][..])];
+    let assignments = leader.assign(Protocol::Sessioned, "me", members, 0).unwrap();
+    assert_eq!(assignments.len(), 2);
+    let failure = Assignment::decode(&assignments[0].1).unwrap();
+    assert_eq!((failure.failed, failure.config_offset, failure.assigned.len()), (true, 9, 0));
+    sync_as(&mut leader, Protocol::Sessioned, true, failure, 0);
+    assert_eq!(leader.poll(0), [ReadConfigs]);
+    assert_eq!((leader.is_leader(0), leader.leader_url()), (true, Some("http://me/")));
+    leader.config_read(9, work("a a-0 a-1"));
+    assert_eq!(leader.poll(1), [Rejoin]);
+}
+
+#[test]
+fn the_leader_joins_again_when_the_delay_is_over() {
+    let mut leader = new_member(settings());
+    let delayed = Assignment { delay_ms: 700, ..assignment("", "") };
+    sync_as(&mut leader, Protocol::Sessioned, true, delayed, 100);
+    assert_eq!((leader.poll(799), leader.next_deadline(799)), (vec![], Some(800)));
+    assert_eq!(leader.poll(800), [Rejoin]);
+}
+
+#[test]
+fn a_static_member_does_not_take_its_first_assignment_for_complete() {
+    let mut member = new_member(Settings { is_static: true, ..settings() });
+    sync(&mut member, assignment("a", ""), 0);
+    assert_eq!(member.poll(0), [Start(work("a")), Rejoin]);
+    sync(&mut member, assignment("a-0", ""), 1);
+    assert_eq!(member.poll(1), [Start(work("a-0"))]);
+}
+
+#[test]
+fn a_worker_leaves_when_its_jobs_have_stopped() {
+    let mut member = running();
+    member.leave();
+    assert_eq!(member.poll(1), [Stop(work("a a-0"))]);
+    assert!(member.may_run(1), "they commit their positions");
+    assert_eq!(claims(&mut member), work("a a-0"));
+    stopped(&mut member, "a a-0");
+    assert_eq!(member.poll(2), [Leave]);
+    assert_eq!(member.poll(3), []);
+}

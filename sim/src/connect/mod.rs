@@ -1,0 +1,83 @@
+//! Connect workers that share connectors and tasks, from a seed: the product's [`connect_group::Member`] in each worker, and
+//! the product's [`groups::Coordinator`] in the broker.
+//!
+//! | module | what |
+//! |---|---|
+//! | `plan` | the settings that a seed chooses |
+//! | `world` | time, events, the network |
+//! | `coordinator`, `requests` | the group's coordinator, its log, and its failover |
+//! | `client`, `responses` | a worker's JoinGroup, SyncGroup and heartbeats, sent as the crate `client` sends them |
+//! | `worker`, `jobs` | a worker's process: reads configs, and starts, runs and stops jobs |
+//! | `configs` | the config topic |
+//! | `faults` | kills, restarts, pauses and partitions of up to 10 minutes, failovers, config changes |
+//! | `check` | what must never happen, and what must hold after healing |
+//!
+//! Not simulated: a replaced coordinator that still answers heartbeats, and a JoinGroup that arrives after a later one of the
+//! same worker. The group protocol protects against neither.
+
+mod check;
+mod client;
+mod configs;
+mod coordinator;
+mod faults;
+mod jobs;
+mod plan;
+mod requests;
+mod responses;
+mod worker;
+mod world;
+
+pub use connect_group::Planted as Bug;
+
+use crate::Violation;
+use world::World;
+
+/// What a run did.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Report {
+    /// Assignments that leaders made.
+    pub rebalances: u64,
+    /// Times that a connector or task was started.
+    pub starts: u64,
+    /// Workers that were killed or shut down.
+    pub deaths: u64,
+    /// Times that a worker was out of the group without having left.
+    pub expulsions: u64,
+    /// Pauses and partitions of 10 minutes.
+    pub long_outages: u64,
+    /// Times that another broker became the coordinator.
+    pub failovers: u64,
+    /// Records in the config topic.
+    pub config_changes: u64,
+    /// How long the run was by its own time.
+    pub simulated_ms: u64,
+}
+
+impl Report {
+    /// Adds another run's.
+    pub fn add(&mut self, other: &Report) {
+        self.rebalances += other.rebalances;
+        self.starts += other.starts;
+        self.deaths += other.deaths;
+        self.expulsions += other.expulsions;
+        self.long_outages += other.long_outages;
+        self.failovers += other.failovers;
+        self.config_changes += other.config_changes;
+        self.simulated_ms += other.simulated_ms;
+    }
+}
+
+/// Runs one to six workers, mostly three, with 40 connectors and 100 tasks. With `trace` events are written to standard error.
+///
+/// # Errors
+/// The first broken promise; its step is the simulation's time in milliseconds.
+pub fn run(seed: u64, bug: Option<Bug>, trace: bool) -> Result<Report, Violation> {
+    let mut world = World::new(seed, bug, trace);
+    let result = world.run();
+    result.map_err(|what| Violation { seed, step: world.now as u32, what })
+}
+
+/// What the first of `seeds` that shows a planted bug finds.
+pub fn find(bug: Bug, seeds: u64) -> Option<Violation> {
+    (0..seeds).find_map(|seed| run(seed, Some(bug), false).err())
+}

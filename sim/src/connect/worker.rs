@@ -1,0 +1,176 @@
+//! A worker's machine and process: passes events to the product's [`Member`], and carries out its actions.
+
+use std::collections::BTreeMap;
+
+use connect_group::{Action, Member, Settings};
+use fastrand::Rng;
+
+use super::client::Client;
+use super::faults::Ambush;
+use super::jobs::Instance;
+use super::world::{Checked, Event, WorkerEvent, World};
+use crate::clock::MachineClock;
+
+pub(super) struct Machine {
+    pub(super) url: String,
+    pub(super) clock: MachineClock,
+    pub(super) process: Option<Box<Process>>,
+    pub(super) paused_until: u64,
+    /// Its reader of the config topic gets nothing until then.
+    pub(super) stalled_until: u64,
+    pub(super) ambush: Option<Ambush>,
+}
+
+impl Machine {
+    pub(super) fn new(index: usize, random: &mut Rng) -> Machine {
+        Machine {
+            url: format!("http://worker-{index}:8083/"),
+            clock: MachineClock::new(random),
+            process: None,
+            paused_until: 0,
+            stalled_until: 0,
+            ambush: None,
+        }
+    }
+}
+
+pub(super) struct Process {
+    pub(super) id: u64,
+    pub(super) machine: usize,
+    /// By its machine's clock.
+    pub(super) now: u64,
+    pub(super) member: Member,
+    pub(super) client: Client,
+    /// By the jobs' numbers.
+    pub(super) jobs: BTreeMap<usize, Instance>,
+    /// How far it has read the config topic.
+    pub(super) config_offset: usize,
+    /// The config offset of its last assignment.
+    pub(super) assigned_by: usize,
+    /// The earliest deadline for which an event waits.
+    deadline: Option<u64>,
+    has_left: bool,
+}
+
+impl World {
+    pub(super) fn at_worker(&mut self, process: &Process, after_ms: u64, event: WorkerEvent) {
+        self.after(
+            after_ms,
+            Event::Worker { machine: process.machine, process: process.id, event },
+        );
+    }
+
+    pub(super) fn start_worker(&mut self, machine: usize) -> Checked {
+        self.trace(format_args!("worker {machine} starts"));
+        let url = self.machines[machine].url.clone();
+        let instance_id = self.plan.settings.is_static.then(|| url.clone().into());
+        let client = Client { instance_id, ..Client::default() };
+        let settings = Settings { url, ..self.plan.settings.clone() };
+        let mut member = Member::new(settings).map_err(|error| error.to_string())?;
+        member.plant(self.bug);
+        let config_offset = self.configs.end();
+        member.config_read(config_offset as i64, self.configs.work(config_offset));
+        let process = Process {
+            id: self.next_id(),
+            machine,
+            now: 0,
+            member,
+            client,
+            jobs: BTreeMap::new(),
+            config_offset,
+            assigned_by: 0,
+            deadline: None,
+            has_left: false,
+        };
+        for event in [WorkerEvent::SendJoin, WorkerEvent::SendHeartbeat, WorkerEvent::Work] {
+            self.at_worker(&process, 0, event);
+        }
+        self.machines[machine].process = Some(process.into());
+        Ok(())
+    }
+
+    pub(super) fn deliver(&mut self, machine: usize, id: u64, event: WorkerEvent) -> Checked {
+        let Machine { process, paused_until, clock, .. } = &mut self.machines[machine];
+        if *paused_until > self.now {
+            // Its threads wake in any order.
+            let after = *paused_until - self.now + self.random.u64(..4);
+            self.after(after, Event::Worker { machine, process: id, event });
+            return Ok(());
+        }
+        let Some(mut process) = process.take_if(|process| process.id == id) else { return Ok(()) };
+        process.now = clock.at(self.now);
+        self.handle(&mut process, event)?;
+        if process.has_left && process.jobs.is_empty() {
+            self.restart_later(machine);
+        } else {
+            self.machines[machine].process = Some(process);
+        }
+        Ok(())
+    }
+
+    fn handle(&mut self, process: &mut Process, event: WorkerEvent) -> Checked {
+        match event {
+            // Jobs run on threads of their own, whether the member is polled or not.
+            WorkerEvent::Work => return self.work(process),
+            WorkerEvent::Deadline => process.deadline = None,
+            WorkerEvent::ReadConfigs => self.read_configs(process),
+            WorkerEvent::Stopped(job) => self.job_stopped(process, &job)?,
+            WorkerEvent::ShutDown => process.member.leave(),
+            WorkerEvent::SendHeartbeat => self.send_heartbeat(process),
+            WorkerEvent::SendJoin => self.send_join(process),
+            WorkerEvent::Response(id, response) => self.receive(process, id, response)?,
+        }
+        self.poll(process)
+    }
+
+    fn poll(&mut self, process: &mut Process) -> Checked {
+        let mut actions = process.member.poll(process.now);
+        while !actions.is_empty() {
+            for action in actions {
+                match action {
+                    Action::Start(jobs) => self.start_jobs(process, jobs)?,
+                    Action::Stop(jobs) => self.stop_jobs(process, jobs),
+                    Action::ReadConfigs => self.at_worker(process, 20, WorkerEvent::ReadConfigs),
+                    Action::Rejoin => Self::begin_rebalance(process),
+                    Action::Leave => self.leave_group(process),
+                }
+            }
+            actions = process.member.poll(process.now);
+        }
+        if !process.has_left {
+            self.join_if_ready(process);
+        }
+        if let Some(deadline) = process.member.next_deadline(process.now)
+            && process.deadline.is_none_or(|known| deadline < known)
+        {
+            process.deadline = Some(deadline);
+            self.at_worker(process, deadline - process.now, WorkerEvent::Deadline);
+        }
+        Ok(())
+    }
+
+    /// Leaves the group. The process ends when its last job has.
+    fn leave_group(&mut self, process: &mut Process) {
+        self.trace(format_args!("worker {} leaves", process.machine));
+        self.send_leave(process);
+        process.has_left = true;
+    }
+
+    fn read_configs(&mut self, process: &mut Process) {
+        let end = self.configs.end();
+        if process.config_offset == end {
+            return;
+        }
+        if self.is_connected(process.machine)
+            && self.machines[process.machine].stalled_until <= self.now
+        {
+            let offset = self.random.usize(process.config_offset + 1..=end);
+            process.config_offset = offset;
+            process.member.config_read(offset as i64, self.configs.work(offset));
+        }
+        if process.config_offset < end {
+            let after = self.random.u64(100..3_000);
+            self.at_worker(process, after, WorkerEvent::ReadConfigs);
+        }
+    }
+}

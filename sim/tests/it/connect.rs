@@ -1,0 +1,35 @@
+//! Connect workers from fixed seeds. More: `cargo xtask sim --scenario connect --seeds N`.
+#![allow(clippy::print_stdout)] // how many seeds a bug takes is worth knowing
+
+use sim::connect::{Bug, Report, find, run};
+
+const SEEDS: u64 = 50;
+/// A planted bug must be found within so many seeds.
+const BUG_SEEDS: u64 = 200;
+
+#[test]
+fn no_task_runs_twice_and_all_run_after_healing() {
+    let mut total = Report::default();
+    for seed in 0..SEEDS {
+        total.add(&run(seed, None, false).unwrap_or_else(|violation| panic!("{violation}")));
+    }
+    // A simulation in which nothing happens shows nothing.
+    assert!(total.rebalances > 500 && total.config_changes > 300, "{total:?}");
+    assert!(total.deaths > 100 && total.expulsions > 100 && total.failovers > 100, "{total:?}");
+    assert!(total.long_outages > 3, "{total:?}");
+}
+
+#[test]
+fn every_planted_bug_is_found() {
+    for bug in Bug::ALL {
+        let found = find(bug, BUG_SEEDS).unwrap_or_else(|| panic!("{bug:?} was not found"));
+        println!("{bug:?} after {} seeds: {}", found.seed + 1, found.what);
+    }
+}
+
+#[test]
+fn a_seed_gives_the_same_run_again() {
+    for seed in 0..3 {
+        assert_eq!(run(seed, None, false), run(seed, None, false));
+    }
+}
