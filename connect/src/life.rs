@@ -157,7 +157,7 @@ impl Life {
             match admission {
                 Admission::Pending => {}
                 Admission::Admitted => {
-                    drop(self.phase.send_replace(Phase::Started(Arc::clone(worker))))
+                    self.phase.send_replace(Phase::Started(Arc::clone(worker)));
                 }
                 Admission::Replaced => return,
                 Admission::Refused(why) => {

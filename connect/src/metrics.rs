@@ -6,7 +6,9 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 
+use crate::herder::TaskId;
 use crate::herder::machine::Machine;
+use crate::herder::status_record::StatusKey;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct TopicLabel {
@@ -33,7 +35,8 @@ impl Skipped {
 /// What a worker runs and has skipped, in the text format of OpenMetrics.
 pub(crate) fn render(machine: &Machine, skipped: &Skipped) -> String {
     let tasks = Family::<TaskLabels, Gauge>::default();
-    for (id, status) in machine.all_task_statuses() {
+    let is_here = |id: &TaskId| machine.other_owner(&StatusKey::Task(id.clone())).is_none();
+    for (id, status) in machine.all_task_statuses().filter(|(id, _)| is_here(id)) {
         let labels = TaskLabels { connector: id.connector.clone(), state: status.state.name() };
         tasks.get_or_create(&labels).inc();
     }

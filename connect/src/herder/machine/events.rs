@@ -93,10 +93,10 @@ impl Machine {
         {
             run.proposed = None;
         }
-        if let ConfigRecord::Connector { name, config: None } = &record {
-            if self.ownership.is_leader() {
-                self.reset_topics(name, out);
-            }
+        if let ConfigRecord::Connector { name, config: None } = &record
+            && self.ownership.is_leader()
+        {
+            self.reset_topics(name, out);
         }
         self.config.apply(record);
     }
