@@ -31,7 +31,9 @@ impl ConnectorFile {
     fn parse(path: &Path, content: Vec<u8>) -> Result<ConnectorFile, FileError> {
         let text = properties::decode(content)
             .map_err(|error| FileError::Properties { path: path.to_owned(), error })?;
-        let (mut file, initial_state) = if text.trim_start().starts_with(['{', '[']) {
+        let is_json = text.trim_start().starts_with(['{', '['])
+            || path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("json"));
+        let (mut file, initial_state) = if is_json {
             from_json(path, &text)?
         } else {
             (ConfigFile::parse(path, text.into())?, None)

@@ -39,3 +39,9 @@ fn errors_name_the_line() {
         assert!(error.contains(expected), "{error}");
     }
 }
+
+#[test]
+fn a_json_file_that_begins_with_a_comment_is_not_taken_for_properties() {
+    let error = ConnectorFile::parse(Path::new("c.json"), "// mine\n{}".into()).unwrap_err();
+    assert!(error.to_string().contains("as JSON: expected value at line 1"), "{error}");
+}

@@ -84,6 +84,7 @@ fn security_that_the_worker_lacks_and_wrong_values_are_refused_with_their_line()
         "rest.advertised.listener=HTTPS",
         "rest.extension.classes=BasicAuthSecurityRestExtension",
         "connector.client.config.override.policy=None",
+        "inter.worker.signature.algorithm=HmacSHA512",
         "producer.bootstrap.servers=other:1",
         "internal.value.converter.schemas.enable=true",
         "bootstrap.servers=localhost",

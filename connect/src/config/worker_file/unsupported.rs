@@ -73,6 +73,12 @@ fn verdict(key: &str, value: &str, bootstrap: &str) -> Verdict {
             &["All"],
             "this worker lets connectors override every setting that its clients have",
         ),
+        "inter.worker.key.generation.algorithm"
+        | "inter.worker.signature.algorithm"
+        | "inter.worker.verification.algorithms" => {
+            only(&["HmacSHA256"], "workers sign their requests with HmacSHA256")
+        }
+        "inter.worker.key.size" => only(&["", "256"], "session keys have 256 bits"),
         BOOTSTRAP => {
             only(&[bootstrap], "all clients of this worker use the same bootstrap.servers")
         }
