@@ -33,7 +33,11 @@ impl Skipped {
 }
 
 /// What a worker runs and has skipped, in the text format of OpenMetrics.
-pub(crate) fn render(machine: &Machine, skipped: &Skipped) -> String {
+pub(crate) fn render(
+    machine: &Machine,
+    skipped: &Skipped,
+    more: impl FnOnce(&mut Registry),
+) -> String {
     let tasks = Family::<TaskLabels, Gauge>::default();
     let is_here = |id: &TaskId| machine.other_owner(&StatusKey::Task(id.clone())).is_none();
     for (id, status) in machine.all_task_statuses().filter(|(id, _)| is_here(id)) {
@@ -47,6 +51,7 @@ pub(crate) fn render(machine: &Machine, skipped: &Skipped) -> String {
         "Records of the worker's own topics that could not be read and were skipped",
         skipped.0.clone(),
     );
+    more(&mut registry);
     let mut text = String::new();
     if let Err(error) = text::encode(&mut text, &registry) {
         tracing::warn!(%error, "failed to write metrics");

@@ -4,6 +4,7 @@
 //! and a context.
 //!
 //! * [`connector`], [`source`], [`sink`]: connectors and their tasks.
+//! * [`transaction`]: exactly-once delivery by sources.
 //! * [`converter`]: between the bytes in Kafka and Connect's data model.
 //! * [`transformation`]: changes of records on their way, and the predicates that choose them.
 //! * [`provider`]: values from outside a configuration.
@@ -25,6 +26,7 @@ pub mod record;
 pub mod schema;
 pub mod sink;
 pub mod source;
+pub mod transaction;
 pub mod transformation;
 pub mod value;
 
@@ -42,5 +44,8 @@ pub use sink::{
     ErrantRecordReporter, OpenedPartition, SinkConnector, SinkOffsets, SinkTask, SinkTaskContext,
 };
 pub use source::{OffsetReader, SourceConnector, SourceTask, SourceTaskContext};
+pub use transaction::{
+    ExactlyOnceSupport, TransactionContext, TransactionEnd, TransactionRequests,
+};
 pub use transformation::{Predicate, PredicatePlugin, Transformation, TransformationPlugin};
 pub use value::{SchemaAndValue, Struct, Value};

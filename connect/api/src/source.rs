@@ -7,12 +7,23 @@ use futures_util::future::BoxFuture;
 use super::connector::{Connector, ConnectorContext};
 use super::error::ConnectError;
 use super::record::{OffsetMap, SourceRecord};
+use super::transaction::{ExactlyOnceSupport, TransactionContext};
 use crate::config::Config;
 
 /// Reads something outside Kafka: splits the work into task configurations and makes the tasks.
 pub trait SourceConnector: Connector {
     /// A task of this connector, not started yet.
     fn task(&self) -> Box<dyn SourceTask>;
+
+    /// Whether the connector can deliver exactly once with this configuration. `exactly.once.support=required` asks for that.
+    fn exactly_once_support(&self, _config: &Config) -> ExactlyOnceSupport {
+        ExactlyOnceSupport::Unknown
+    }
+
+    /// Whether its tasks use a [`TransactionContext`] with this configuration. `transaction.boundary=connector` asks for that.
+    fn can_define_transactions(&self, _config: &Config) -> bool {
+        false
+    }
 
     /// Checks offsets that a person is about to set or (`None`) to reset; the connector is stopped.
     ///
@@ -44,6 +55,9 @@ pub struct SourceTaskContext {
 /// Reads records. All calls come from one place, one after the other; a poll may be dropped when the task stops, so
 /// what it has taken must not depend on the end of the future.
 pub trait SourceTask: Send {
+    /// Called before [`SourceTask::start`] if the task is to end its transactions itself.
+    fn set_transaction_context(&mut self, _context: TransactionContext) {}
+
     /// Called once, before the first poll.
     fn start<'a>(
         &'a mut self,

@@ -9,6 +9,7 @@ use super::group::{GroupSettings, group_def};
 use super::{Config, ConfigProblem, Parsed};
 use crate::plugins::Plugins;
 use crate::providers::{PROVIDERS, Providers, Resolved};
+use crate::runtime::settings::{EXACTLY_ONCE, TaskSettings, task_def};
 
 const OFFSET_FLUSH_INTERVAL_MS: &str = "offset.flush.interval.ms";
 const GRACEFUL_TIMEOUT_MS: &str = "task.shutdown.graceful.timeout.ms";
@@ -77,6 +78,7 @@ pub fn worker_def() -> ConfigDef {
             "Names of config providers. Each has a class in config.providers.NAME.class.",
         ))
         .extend(group_def())
+        .extend(task_def())
         .extend(rest_def())
 }
 
@@ -127,6 +129,7 @@ pub struct WorkerSettings {
     /// Origins whose web pages may use the REST API, and the methods that they may use.
     pub allowed_origins: Vec<String>,
     pub allowed_methods: Vec<String>,
+    pub(crate) tasks: TaskSettings,
     validation_timeout: Duration,
     group: GroupSettings,
     providers: Providers,
@@ -157,6 +160,7 @@ impl WorkerSettings {
             admin_listeners: listeners,
             allowed_origins: parsed.list(ALLOW_ORIGIN).to_vec(),
             allowed_methods: parsed.list(ALLOW_METHODS).to_vec(),
+            tasks: TaskSettings::new(&parsed),
             validation_timeout: millis(VALIDATION_TIMEOUT_MS),
             group: GroupSettings::new(&parsed)?,
             providers: Providers::default(),
@@ -173,6 +177,10 @@ impl WorkerSettings {
         let (providers, Resolved { config, hidden }) = Providers::of_worker(plugins, properties)?;
         let settings =
             WorkerSettings::new(config).map_err(|problems| hidden.in_problems(problems))?;
+        if settings.tasks.exactly_once {
+            let why = "this worker's leader does not fence the producers of earlier tasks yet";
+            return Err(vec![ConfigProblem::invalid(EXACTLY_ONCE, why)]);
+        }
         Ok(WorkerSettings { providers, ..settings })
     }
 

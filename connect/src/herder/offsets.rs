@@ -20,6 +20,7 @@ use crate::config::connector::CONNECTOR_CLASS;
 use crate::plugins::{AnyConnector, PluginKind};
 use crate::providers::Resolved;
 use crate::runtime::sink_task::group_id;
+use crate::runtime::source_offsets::{self, AlterError};
 
 /// `ConnectorOffset`.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -35,6 +36,15 @@ const TOPIC: &str = "kafka_topic";
 const PARTITION: &str = "kafka_partition";
 const OFFSET: &str = "kafka_offset";
 
+impl From<AlterError> for HerderError {
+    fn from(error: AlterError) -> HerderError {
+        match error {
+            AlterError::Store(error) => HerderError::Store(error),
+            AlterError::Transaction(_) => HerderError::Timeout(error.to_string()),
+        }
+    }
+}
+
 impl Herder {
     /// The committed offsets of a connector.
     ///
@@ -44,8 +54,9 @@ impl Herder {
         let started = self.started()?;
         let entry = self.entry(name)?;
         if self.type_of(&entry.config) != PluginKind::Sink.name() {
-            started.shared.offsets.refresh().await?;
-            let offsets = started.shared.offsets.all(name).into_iter();
+            let store = source_offsets::store(&started.shared, name, &entry.config).await?;
+            store.refresh().await?;
+            let offsets = store.all(name).into_iter();
             return Ok(offsets
                 .map(|(partition, offset)| ConnectorOffset { partition, offset: Some(offset) })
                 .collect());
@@ -87,8 +98,8 @@ impl Herder {
                 let offsets: Vec<_> =
                     offsets.into_iter().map(|one| (one.partition, one.offset)).collect();
                 source.alter_offsets(&config, &offsets).map_err(refused)?;
-                started.shared.offsets.write(name, offsets).await?;
-                Ok(())
+                let store = source_offsets::store(&started.shared, name, &config).await?;
+                Ok(source_offsets::alter(&started.shared, &store, name, offsets).await?)
             }
             Some((_, AnyConnector::Sink(sink))) => {
                 let offsets = offsets.iter().map(sink_offset).collect::<Result<Vec<_>, _>>()?;

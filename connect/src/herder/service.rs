@@ -133,7 +133,10 @@ impl Herder {
 
     pub(crate) fn metrics(&self) -> Result<String, HerderError> {
         let started = self.started()?;
-        Ok(metrics::render(&started.machine.lock(), &started.skipped))
+        let tasks = started.progress.lock().clone();
+        let of_tasks =
+            |registry: &mut _| crate::runtime::metrics::register(registry, &self.settings, &tasks);
+        Ok(metrics::render(&started.machine.lock(), &started.skipped, of_tasks))
     }
 
     /// The names of all connectors.

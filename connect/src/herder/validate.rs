@@ -5,7 +5,7 @@ use crate::config::{Config, ConfigDef, ConfigInfos, ConfigProblem, WorkerSetting
 use crate::plugins::{AnyConnector, PluginKind, Plugins};
 use crate::runtime::converters::Converters;
 pub use crate::runtime::keys::full_def;
-use crate::runtime::{overrides, subscription};
+use crate::runtime::{exactly_once, overrides, subscription};
 use crate::transforms::{self, Chain};
 
 /// The definition that belongs to a configuration, when its class is known.
@@ -70,6 +70,9 @@ fn problems(
     problems.extend(overrides::consumer(worker, config).err().unwrap_or_default());
     if connector.kind() == PluginKind::Sink {
         problems.extend(subscription::pattern(&parsed).err());
+    }
+    if let AnyConnector::Source(source) = connector {
+        problems.extend(exactly_once::checks::problems(settings, &**source, &parsed, config));
     }
     let own = connector.connector().validate(config);
     problems.extend(own.into_iter().map(|(key, message)| ConfigProblem { key, message }));

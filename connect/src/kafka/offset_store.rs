@@ -1,14 +1,20 @@
-//! Source offsets in the offset topic, in Kafka's format: key `["<connector>",{partition}]`, value `{offset}`, null for
-//! none any more.
+//! Source offsets in the worker's offset topic, or in a connector's own.
+//!
+//! A connector's own topic has the worker's as its fall-back: for partitions that it lacks, the worker's offsets count, and the
+//! worker's topic gets a copy of each offset. So a connector can begin and cease to have a topic of its own.
+
+mod format;
+mod mirror;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use client::{Client, Producer};
+use client::{Client, Producer, ProducerRecord};
 use parking_lot::Mutex;
 use prometheus_client::metrics::counter::Counter;
-use serde_json::{Value as Json, json};
 
+use self::format::{apply, encode};
+use self::mirror::Mirror;
 use super::topic_log::{LogRecord, Reader, Save, StoreError, TopicLog};
 use super::topics::TopicSpec;
 use crate::api::{OffsetMap, OffsetReader, canonical};
@@ -16,11 +22,18 @@ use crate::api::{OffsetMap, OffsetReader, canonical};
 /// The offsets of one connector: by the canonical form of the partition, the partition and its offset.
 type Offsets = BTreeMap<String, (OffsetMap, OffsetMap)>;
 
-/// All source offsets.
+/// A partition with its new offset; none to forget the partition.
+pub(crate) type OffsetChange = (OffsetMap, Option<OffsetMap>);
+
+/// The source offsets of one topic.
 #[derive(Clone, Debug)]
 pub struct OffsetStore {
     log: TopicLog,
     offsets: Arc<Mutex<BTreeMap<String, Offsets>>>,
+    /// How the topic is created, and so how those of connectors are.
+    spec: TopicSpec,
+    /// Of a connector's own topic: the worker's.
+    fallback: Option<Arc<Mirror>>,
 }
 
 impl OffsetStore {
@@ -46,7 +59,7 @@ impl OffsetStore {
         let offsets: Arc<Mutex<BTreeMap<String, Offsets>>> = Arc::default();
         let log =
             TopicLog::start(client, producer, spec, reader(Arc::clone(&offsets), skipped)).await?;
-        Ok(OffsetStore { log, offsets })
+        Ok(OffsetStore { log, offsets, spec: spec.clone(), fallback: None })
     }
 
     /// A store without a topic, which begins with the records `saved`.
@@ -60,27 +73,52 @@ impl OffsetStore {
         skipped.inc_by(saved.iter().filter(|record| !apply(&mut known, record)).count() as u64);
         let offsets = Arc::new(Mutex::new(known));
         let log = TopicLog::local(name, reader(Arc::clone(&offsets), skipped), Some(save));
-        OffsetStore { log, offsets }
+        // The topics of connectors get the brokers' defaults.
+        OffsetStore { log, offsets, spec: TopicSpec::internal(name, -1, -1), fallback: None }
     }
 
-    /// Waits until everything that was written before has been read.
+    /// The store of a connector that names `topic` for its offsets, with this one as its fall-back.
+    pub(crate) async fn with_topic(
+        &self,
+        (client, producer): (&Client, &Producer),
+        connector: &str,
+        topic: &str,
+    ) -> Result<OffsetStore, StoreError> {
+        if topic == self.log.topic() {
+            return Ok(self.clone());
+        }
+        let spec = TopicSpec { name: topic.to_owned(), ..self.spec.clone() };
+        let own = OffsetStore::start(client, producer, &spec).await?;
+        Ok(OffsetStore { fallback: Some(Arc::new(Mirror::start(self.clone(), connector))), ..own })
+    }
+
+    /// Waits until everything that was written before has been read, and so for the end of transactions that are open in the topic.
     ///
     /// # Errors
     /// When the topic cannot be read.
     pub async fn refresh(&self) -> Result<(), StoreError> {
+        if let Some(fallback) = &self.fallback {
+            fallback.store.log.read_to_end().await?;
+        }
         self.log.read_to_end().await
     }
 
     /// Every partition of a connector with its offset.
     pub fn all(&self, connector: &str) -> Vec<(OffsetMap, OffsetMap)> {
-        let offsets = self.offsets.lock();
-        offsets.get(connector).map(|of| of.values().cloned().collect()).unwrap_or_default()
+        let of =
+            |store: &OffsetStore| store.offsets.lock().get(connector).cloned().unwrap_or_default();
+        let mut all =
+            self.fallback.as_ref().map(|fallback| of(&fallback.store)).unwrap_or_default();
+        all.extend(of(self));
+        all.into_values().collect()
     }
 
     /// The offset of one partition.
     pub fn offset(&self, connector: &str, partition: &OffsetMap) -> Option<OffsetMap> {
-        let offsets = self.offsets.lock();
-        offsets.get(connector)?.get(&canonical(partition)).map(|(_, offset)| offset.clone())
+        let name = canonical(partition);
+        let of =
+            |store: &OffsetStore| Some(store.offsets.lock().get(connector)?.get(&name)?.1.clone());
+        of(self).or_else(|| of(&self.fallback.as_ref()?.store))
     }
 
     /// Writes offsets, `None` to forget one, and waits until they are acknowledged and read back.
@@ -92,12 +130,32 @@ impl OffsetStore {
         connector: &str,
         offsets: impl IntoIterator<Item = (OffsetMap, Option<OffsetMap>)>,
     ) -> Result<(), StoreError> {
-        let records = offsets.into_iter().map(|(partition, offset)| {
-            let partition = self.as_stored(connector, partition);
-            let key = json!([connector, partition]).to_string();
-            (key, offset.map(|offset| Json::Object(offset).to_string()))
-        });
-        self.log.write(records.collect()).await
+        let changes: Vec<OffsetChange> = offsets.into_iter().collect();
+        self.forget_in_fallback(connector, &changes).await?;
+        self.append(connector, &changes).await?;
+        self.mirror(changes);
+        Ok(())
+    }
+
+    async fn append(&self, connector: &str, changes: &[OffsetChange]) -> Result<(), StoreError> {
+        self.log.write(self.encode(connector, changes)).await
+    }
+
+    /// The records of offsets, for who writes them in a transaction.
+    pub(crate) fn records(&self, connector: &str, changes: &[OffsetChange]) -> Vec<ProducerRecord> {
+        let record = |(key, value): (String, Option<String>)| ProducerRecord {
+            topic: protocol::Str::copy(self.log.topic()),
+            key: Some(key.into()),
+            value: value.map(Into::into),
+            ..ProducerRecord::default()
+        };
+        self.encode(connector, changes).into_iter().map(record).collect()
+    }
+
+    fn encode(&self, connector: &str, changes: &[OffsetChange]) -> Vec<(String, Option<String>)> {
+        let one =
+            |(partition, offset)| encode(connector, self.as_stored(connector, partition), offset);
+        changes.iter().cloned().map(one).collect()
     }
 
     /// The partition in the form in which it is stored already, so that compaction sees one key and not two.
@@ -132,77 +190,5 @@ struct ConnectorOffsets {
 impl OffsetReader for ConnectorOffsets {
     fn offset(&self, partition: &OffsetMap) -> Option<OffsetMap> {
         self.store.offset(&self.connector, partition)
-    }
-}
-
-/// Takes a record in. One that is not in Kafka's format is passed over, and gives false: the offset before it holds.
-fn apply(offsets: &mut BTreeMap<String, Offsets>, record: &LogRecord) -> bool {
-    let Some((connector, partition)) = record.key.as_deref().and_then(parse_key) else {
-        tracing::warn!("a record of the offset topic is not in Kafka's format; passing over it");
-        return false;
-    };
-    let name = canonical(&partition);
-    match record.value.as_deref().map(serde_json::from_slice) {
-        Some(Ok(Json::Object(offset))) => {
-            offsets.entry(connector).or_default().insert(name, (partition, offset));
-        }
-        // A null inside the value means the same as no value, as in Kafka.
-        None | Some(Ok(Json::Null)) => {
-            offsets.entry(connector).or_default().remove(&name);
-        }
-        Some(_) => {
-            tracing::warn!(
-                connector,
-                partition = name,
-                "an offset cannot be read; the one before it holds"
-            );
-            return false;
-        }
-    }
-    true
-}
-
-fn parse_key(key: &[u8]) -> Option<(String, OffsetMap)> {
-    match serde_json::from_slice(key).ok()? {
-        Json::Array(parts) => match <[Json; 2]>::try_from(parts).ok()? {
-            [Json::String(connector), Json::Object(partition)] => Some((connector, partition)),
-            _ => None,
-        },
-        _ => None,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use bytes::Bytes;
-
-    use super::*;
-
-    fn record(key: &'static str, value: Option<&'static str>) -> LogRecord {
-        LogRecord {
-            key: Some(Bytes::from_static(key.as_bytes())),
-            value: value.map(|value| Bytes::from_static(value.as_bytes())),
-        }
-    }
-
-    #[test]
-    fn the_last_offset_of_a_partition_counts_whatever_the_order_of_its_keys() {
-        let mut offsets = BTreeMap::new();
-        for (record, is_readable) in [
-            (record(r#"["a",{"x":1,"y":2}]"#, Some(r#"{"position":1}"#)), true),
-            (record(r#"["a",{"y":2,"x":1}]"#, Some(r#"{"position":2}"#)), true),
-            (record(r#"["b",{"filename":"f"}]"#, Some(r#"{"position":3}"#)), true),
-            (record(r#"["b",{"filename":"f"}]"#, None), true),
-            (record(r#"["a",{"x":1,"y":2}]"#, Some("torn")), false),
-            (record(r#"["a",{"x":1,"y":2}]"#, Some("3")), false),
-            (record("nonsense", Some("{}")), false),
-            (record(r#"["c"]"#, Some("{}")), false),
-        ] {
-            assert_eq!(apply(&mut offsets, &record), is_readable, "{record:?}");
-        }
-        assert_eq!(offsets["a"].len(), 1);
-        assert_eq!(offsets["a"].values().next().unwrap().1["position"], 2);
-        assert!(offsets["b"].is_empty());
-        assert!(!offsets.contains_key("c"));
     }
 }

@@ -1,6 +1,5 @@
 //! Waits for the acknowledgements of a source task's records, in order, and commits the offsets after them.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,9 +9,10 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
+use super::pending_offsets::Pending;
 use super::progress::Progress;
-use super::tolerance::{Concerned, ErrorHandler, Stage};
-use crate::api::{ConnectError, OffsetMap, canonical};
+use super::tolerance::ErrorHandler;
+use crate::api::{ConnectError, OffsetMap};
 use crate::kafka::OffsetStore;
 
 /// A record that was handed to the producer, or given up (then there is no delivery to wait for).
@@ -44,33 +44,6 @@ enum End {
     Failed(ConnectError),
     /// The task was closed before a record was acknowledged. The source has it still.
     Abandoned,
-}
-
-/// What is acknowledged and not committed yet.
-#[derive(Debug, Default)]
-struct Pending {
-    records: u64,
-    /// When the first of them was acknowledged.
-    since: Option<Instant>,
-    offsets: BTreeMap<String, (Arc<OffsetMap>, OffsetMap)>,
-    /// The last partition with its canonical form: most records of a task share it.
-    last: Option<(Arc<OffsetMap>, String)>,
-}
-
-impl Pending {
-    fn add(&mut self, partition: Arc<OffsetMap>, offset: OffsetMap) {
-        self.records += 1;
-        self.since.get_or_insert_with(Instant::now);
-        let name = match &self.last {
-            Some((known, name)) if Arc::ptr_eq(known, &partition) => name.clone(),
-            _ => {
-                let name = canonical(&partition);
-                self.last = Some((Arc::clone(&partition), name.clone()));
-                name
-            }
-        };
-        self.offsets.insert(name, (partition, offset));
-    }
 }
 
 impl Committer {
@@ -135,28 +108,13 @@ impl Committer {
                     );
                     return Err(End::Abandoned);
                 }
-                Err(error) => self.refused(&record.topic, &error).await.map_err(End::Failed)?,
+                Err(error) => {
+                    self.errors.not_produced(&record.topic, &error).map_err(End::Failed)?
+                }
             }
         }
         pending.add(record.partition, record.offset);
         Ok(())
-    }
-
-    /// A record that was not written: tolerated only if it was its own fault, and not for want of a broker or a permission.
-    async fn refused(&self, topic: &str, error: &ProduceError) -> Result<(), ConnectError> {
-        if !error.is_about_record() {
-            return Err(ConnectError::fatal(format!(
-                "cannot produce to the topic {topic}: {error}"
-            )));
-        }
-        let concerned = Concerned {
-            stage: Stage::KafkaProduce,
-            class: "org.apache.kafka.connect.runtime.WorkerSourceTask",
-            topic,
-            consumed: None,
-            timestamp_ms: None,
-        };
-        self.errors.give_up(concerned, ConnectError::fatal(error.to_string())).await
     }
 
     async fn flush(
@@ -167,16 +125,11 @@ impl Committer {
         if pending.records == 0 {
             return Ok(());
         }
-        let offsets = pending.offsets.values();
-        let offsets =
-            offsets.map(|(partition, offset)| ((**partition).clone(), Some(offset.clone())));
         self.offsets
-            .write(&self.connector, offsets)
+            .write(&self.connector, pending.changes())
             .await
             .map_err(|e| ConnectError::fatal(format!("cannot commit the source offsets: {e}")))?;
-        pending.offsets.clear();
-        pending.since = None;
-        self.progress.committed(std::mem::take(&mut pending.records));
+        self.progress.committed(pending.clear());
         commits.send_modify(|commits| *commits += 1);
         Ok(())
     }

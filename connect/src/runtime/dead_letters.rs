@@ -1,12 +1,13 @@
-//! The dead-letter topic of a sink: the records that it could not handle, as they were.
+//! The dead-letter topic of a connector: the records that it could not handle, as they were.
 
 use client::{Delivery, ProduceError, Producer};
 use parking_lot::Mutex;
 use protocol::Str;
 
-use super::letter::{Header, context_headers, whole, without_record};
+use super::letter::{Header, Letter, Summary, context_headers};
+use super::source_letter;
 use super::tolerance::Incident;
-use crate::api::ConnectError;
+use crate::api::{ConnectError, SourceRecord};
 use connect_group::TaskId;
 
 /// Dead letters that may wait to be acknowledged; the next one waits for the first of them.
@@ -19,6 +20,8 @@ pub struct DeadLetters {
     topic: Str,
     context_headers: bool,
     pending: Mutex<Vec<Pending>>,
+    /// Why the record that a source is handling was given up.
+    refusal: Mutex<Option<Vec<Header>>>,
 }
 
 /// A letter that may not be written yet.
@@ -26,26 +29,17 @@ pub struct DeadLetters {
 struct Pending {
     delivery: Delivery,
     /// For the letter that replaces it if the topic refuses it; none for a letter without a record.
-    about: Option<About>,
-}
-
-/// What a letter without its record says.
-#[derive(Debug)]
-struct About {
-    /// The record's topic, partition and offset.
-    place: String,
-    timestamp_ms: Option<i64>,
-    context: Vec<Header>,
+    about: Option<Summary>,
 }
 
 impl DeadLetters {
     pub fn new(producer: Producer, topic: &str, context_headers: bool) -> DeadLetters {
         let (topic, pending) = (Str::copy(topic), Mutex::new(Vec::new()));
-        DeadLetters { producer, topic, context_headers, pending }
+        DeadLetters { producer, topic, context_headers, pending, refusal: Mutex::new(None) }
     }
 
     /// Sends a record on; it is written when [`DeadLetters::flush`] says so. A record that the topic never takes, such as one
-    /// that is too large, is left out of its letter.
+    /// that is too large, is left out of its letter. Of a source's record only the error is kept: its task has the record.
     ///
     /// # Errors
     /// When it cannot be sent: the record would be lost.
@@ -56,17 +50,29 @@ impl DeadLetters {
         error: &ConnectError,
     ) -> Result<(), ConnectError> {
         let concerned = concerned.into();
-        let Some((partition, offset, raw)) = concerned.consumed else { return Ok(()) };
+        let context = context_headers(id, concerned, error);
+        let Some((partition, offset, raw)) = concerned.consumed else {
+            *self.refusal.lock() = Some(context);
+            return Ok(());
+        };
+        let origin = format!("{partition}@{offset}");
+        let summary = Summary { origin, timestamp_ms: concerned.timestamp_ms, context };
+        self.send_letter(Letter::new(&self.topic, raw, summary, self.context_headers)).await
+    }
+
+    /// The letter of the record that a source is handling, if that was given up and not merely filtered out.
+    pub(super) fn take_letter(&self, record: &SourceRecord) -> Option<Letter> {
+        let context = self.refusal.lock().take()?;
+        let (raw, summary) = source_letter::describe(record, context);
+        Some(Letter::new(&self.topic, &raw, summary, self.context_headers))
+    }
+
+    pub(super) async fn send_letter(&self, letter: Letter) -> Result<(), ConnectError> {
         if self.pending.lock().len() >= MAX_PENDING {
             self.flush().await?;
         }
-        let context = context_headers(id, concerned, error);
-        let added = if self.context_headers { &context[..] } else { &[] };
-        let timestamp_ms = concerned.timestamp_ms;
-        let letter = whole(&self.topic, (raw, timestamp_ms), added);
-        let place = format!("{partition}@{offset}");
-        let about = Some(About { place, timestamp_ms, context });
-        match self.producer.send(letter).await {
+        let about = Some(letter.summary);
+        match self.producer.send(letter.whole).await {
             Ok(delivery) => {
                 self.pending.lock().push(Pending { delivery, about });
                 Ok(())
@@ -78,17 +84,15 @@ impl DeadLetters {
     /// Sends a letter again after an error, if that was about the record in it.
     async fn send_without_record(
         &self,
-        about: Option<About>,
+        about: Option<Summary>,
         error: &ProduceError,
     ) -> Result<(), ConnectError> {
-        let Some(About { place, timestamp_ms, context }) =
-            about.filter(|_| error.is_about_record())
-        else {
+        let Some(about) = about.filter(|_| error.is_about_record()) else {
             return Err(self.lost(error));
         };
         tracing::warn!(topic = %self.topic, %error,
             "the dead letter topic does not take a record; its letter only says where it is");
-        let letter = without_record(&self.topic, place, timestamp_ms, context, error);
+        let letter = about.into_record(&self.topic, error);
         let delivery = self.producer.send(letter).await.map_err(|e| self.lost(&e))?;
         self.pending.lock().push(Pending { delivery, about: None });
         Ok(())

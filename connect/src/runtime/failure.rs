@@ -13,6 +13,17 @@ pub const TRYING_AGAIN: &str = "trying again: ";
 /// How long a connector or task that failed with an error that may pass is left alone.
 const RESTART_DELAY: Duration = Duration::from_secs(5);
 
+/// How long a task waits after an error that may pass.
+pub(super) const BACK_OFF: Duration = Duration::from_millis(500);
+
+/// False when the task is to stop meanwhile.
+pub(super) async fn wait(stop: &CancellationToken, time: Duration) -> bool {
+    tokio::select! {
+        () = stop.cancelled() => false,
+        () = tokio::time::sleep(time) => true,
+    }
+}
+
 /// Ends when what is to stop has had its time for that.
 pub(crate) async fn overdue(stop: &CancellationToken, graceful: Duration) {
     stop.cancelled().await;

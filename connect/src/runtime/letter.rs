@@ -1,4 +1,4 @@
-//! A dead letter: the record as it was read, with Kafka's headers; and what is written in its place where the topic refuses
+//! A dead letter: the record as it was read, with Kafka's headers; and what replaces it where the topic refuses
 //! that.
 
 use bytes::Bytes;
@@ -17,44 +17,61 @@ const MAX_MESSAGE: usize = 1_000;
 
 pub(super) type Header = (Str, Option<Bytes>);
 
-/// The record with its headers, and where asked for those that say what went wrong.
-pub(super) fn whole(
-    topic: &Str,
-    (raw, timestamp_ms): (&RawRecord, Option<i64>),
-    context: &[Header],
-) -> ProducerRecord {
-    ProducerRecord {
-        topic: topic.clone(),
-        timestamp_ms,
-        key: raw.key.clone(),
-        value: raw.value.clone(),
-        headers: raw.headers.iter().chain(context).cloned().collect(),
-        ..ProducerRecord::default()
+/// The letter of one record.
+#[derive(Debug)]
+pub(super) struct Letter {
+    pub(super) whole: ProducerRecord,
+    pub(super) summary: Summary,
+}
+
+/// What a letter without its record says.
+#[derive(Debug)]
+pub(super) struct Summary {
+    /// The record's partition and offset, in Kafka or in its source.
+    pub(super) origin: String,
+    pub(super) timestamp_ms: Option<i64>,
+    pub(super) context: Vec<Header>,
+}
+
+impl Letter {
+    /// The record with its headers, and where asked for those that say what went wrong.
+    pub(super) fn new(
+        topic: &Str,
+        raw: &RawRecord,
+        summary: Summary,
+        with_context: bool,
+    ) -> Letter {
+        let context = summary.context.iter().filter(|_| with_context);
+        let whole = ProducerRecord {
+            topic: topic.clone(),
+            timestamp_ms: summary.timestamp_ms,
+            key: raw.key.clone(),
+            value: raw.value.clone(),
+            headers: raw.headers.iter().chain(context).cloned().collect(),
+            ..ProducerRecord::default()
+        };
+        Letter { whole, summary }
     }
 }
 
-/// What stands for a record that the topic refuses: the headers that say where it is, what is wrong with it, and why it is
-/// left out. A compacted topic takes no record without a key, and removes one without a value: so the key is the record's
-/// place, and the value is empty.
-pub(super) fn without_record(
-    topic: &Str,
-    place: String,
-    timestamp_ms: Option<i64>,
-    mut context: Vec<Header>,
-    refusal: &ProduceError,
-) -> ProducerRecord {
-    context.push(header("left.out", refusal.to_string()));
-    ProducerRecord {
-        topic: topic.clone(),
-        timestamp_ms,
-        key: Some(place.into()),
-        value: Some(Bytes::new()),
-        headers: context,
-        ..ProducerRecord::default()
+impl Summary {
+    /// What stands for a record that the topic refuses: the headers that say where it is, what is wrong with it, and why it is
+    /// left out. A compacted topic takes no record without a key, and removes one without a value: so the key is the record's
+    /// origin, and the value is empty.
+    pub(super) fn into_record(mut self, topic: &Str, refusal: &ProduceError) -> ProducerRecord {
+        self.context.push(header("left.out", refusal.to_string()));
+        ProducerRecord {
+            topic: topic.clone(),
+            timestamp_ms: self.timestamp_ms,
+            key: Some(self.origin.into()),
+            value: Some(Bytes::new()),
+            headers: self.context,
+            ..ProducerRecord::default()
+        }
     }
 }
 
-fn header(name: &str, value: String) -> Header {
+pub(super) fn header(name: &str, value: String) -> Header {
     (Str::from(format!("{PREFIX}{name}")), Some(Bytes::from(value)))
 }
 

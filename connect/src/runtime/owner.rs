@@ -1,8 +1,5 @@
 //! What a task asks the worker that runs it.
 
-use std::pin::pin;
-use std::task::Poll;
-
 use futures_util::future::BoxFuture;
 
 use crate::api::ConnectError;
@@ -39,16 +36,4 @@ impl TaskOwner for OnlyWorker {
     fn configs_are_current(&self) -> BoxFuture<'_, Result<bool, ConnectError>> {
         Box::pin(async { Ok(true) })
     }
-}
-
-/// Runs `work`, and asks the owner each time that it wakes. `None` if it was dropped because the task may not run any more.
-pub(super) async fn while_owned<T>(
-    owner: &dyn TaskOwner,
-    work: impl Future<Output = T>,
-) -> Option<T> {
-    let mut work = pin!(work);
-    std::future::poll_fn(|context| {
-        if owner.may_run() { work.as_mut().poll(context).map(Some) } else { Poll::Ready(None) }
-    })
-    .await
 }

@@ -1,8 +1,12 @@
-//! How far a task has come, for those who wait until everything is through.
+//! How far a task has come, for those who wait until everything is through, and whether it is stalled.
+
+use std::time::Duration;
 
 use parking_lot::Mutex;
 
-/// The progress of one source task.
+use super::stall::{Sample, Step};
+
+/// The progress of one task. Only sources count their records.
 #[derive(Debug, Default)]
 pub struct Progress(Mutex<Counts>);
 
@@ -13,6 +17,13 @@ struct Counts {
     /// Records whose offsets are committed; each was acknowledged or given up before.
     committed: u64,
     at_end: bool,
+    /// What the task is in the middle of.
+    step: Option<Step>,
+    /// Counts what the task has got done.
+    advances: u64,
+    /// How long records may wait for their commit when all is well.
+    commit_interval: Duration,
+    is_stalled: bool,
 }
 
 impl Progress {
@@ -30,6 +41,47 @@ impl Progress {
 
     pub fn committed(&self, records: u64) {
         self.0.lock().committed += records;
+    }
+
+    /// The task has work of this kind, until it begins other work or is idle.
+    pub(super) fn begin(&self, step: Step) {
+        self.0.lock().step = Some(step);
+    }
+
+    /// A part of the work is done.
+    pub(super) fn advance(&self) {
+        self.0.lock().advances += 1;
+    }
+
+    /// All work is done.
+    pub(super) fn idle(&self) {
+        let mut counts = self.0.lock();
+        counts.step = None;
+        counts.advances += 1;
+    }
+
+    pub(super) fn set_commit_interval(&self, interval: Duration) {
+        self.0.lock().commit_interval = interval;
+    }
+
+    pub(super) fn sample(&self) -> Sample {
+        let Counts { delivered, committed, step, advances, commit_interval, .. } = *self.0.lock();
+        Sample {
+            step,
+            advances,
+            committed,
+            has_uncommitted: committed < delivered,
+            commit_interval,
+        }
+    }
+
+    pub(super) fn set_stalled(&self, is_stalled: bool) {
+        self.0.lock().is_stalled = is_stalled;
+    }
+
+    /// Whether the task has had work and made no progress for the worker's `task.stall.timeout.ms`.
+    pub fn is_stalled(&self) -> bool {
+        self.0.lock().is_stalled
     }
 
     /// Why the task is not done, if it is not.

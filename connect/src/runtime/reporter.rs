@@ -1,6 +1,9 @@
 //! What a running task reports to the herder.
 
-use tokio::sync::mpsc;
+use std::sync::Arc;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use tokio::sync::{Mutex, mpsc};
 
 use super::event::{Epoch, TaskEvent, TopicUse};
 use crate::Message;
@@ -8,13 +11,21 @@ use crate::providers::Hidden;
 use connect_group::TaskId;
 
 /// Reports of one run of a task.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Reporter {
     pub id: TaskId,
     pub epoch: Epoch,
     pub events: mpsc::Sender<Message>,
     pub topic_tracking: bool,
-    noted: Option<String>,
+    /// Locked until the event is sent, so that the last event has the last notes.
+    notes: Arc<Mutex<Notes>>,
+}
+
+/// What the status says of a running task.
+#[derive(Debug, Default)]
+struct Notes {
+    stall: Option<String>,
+    own: Option<String>,
 }
 
 impl Reporter {
@@ -24,7 +35,7 @@ impl Reporter {
         events: mpsc::Sender<Message>,
         topic_tracking: bool,
     ) -> Reporter {
-        Reporter { id, epoch, events, topic_tracking, noted: None }
+        Reporter { id, epoch, events, topic_tracking, notes: Arc::default() }
     }
 
     async fn send(&self, event: TaskEvent) {
@@ -39,11 +50,30 @@ impl Reporter {
 
     /// What the task waits for; sent when it changes.
     pub async fn note(&mut self, note: Option<String>) {
-        if self.noted != note {
-            self.noted.clone_from(&note);
-            let note = note.map(|note| Hidden::of_task().in_message(note));
-            self.send(TaskEvent::Note { id: self.id.clone(), epoch: self.epoch, note }).await;
+        let note = note.map(|note| Hidden::of_task().in_message(note));
+        self.set_note(|notes| &mut notes.own, note).await;
+    }
+
+    /// That the task is stalled; sent when it changes.
+    pub(super) async fn stalled(&self, note: Option<String>) {
+        self.set_note(|notes| &mut notes.stall, note).await;
+    }
+
+    async fn set_note(&self, which: fn(&mut Notes) -> &mut Option<String>, note: Option<String>) {
+        let mut notes = self.notes.lock().await;
+        if *which(&mut notes) == note {
+            return;
         }
+        *which(&mut notes) = note;
+        let both = notes.stall.iter().chain(&notes.own).cloned();
+        let note = both.reduce(|stall, own| format!("{stall}; {own}"));
+        self.send(TaskEvent::Note { id: self.id.clone(), epoch: self.epoch, note }).await;
+    }
+
+    /// As [`Reporter::topic_used`], at this moment.
+    pub(super) async fn topic_used_now(&self, topic: &str) {
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        self.topic_used(topic, i64::try_from(now.as_millis()).unwrap_or(i64::MAX)).await;
     }
 
     /// The task uses a topic for the first time.

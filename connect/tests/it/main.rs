@@ -17,6 +17,7 @@ mod rest_limits;
 mod shop;
 mod standalone;
 mod support;
+mod tasks;
 mod topics;
 mod transactions;
 mod transforms;

@@ -10,7 +10,9 @@ use super::offset::FileOffset;
 use super::source_task::FileStreamSourceTask;
 use super::text;
 use super::{FILE, check_file, named};
-use crate::api::{ConnectError, Connector, OffsetMap, SourceConnector, SourceTask, Uses};
+use crate::api::{
+    ConnectError, Connector, ExactlyOnceSupport, OffsetMap, SourceConnector, SourceTask, Uses,
+};
 use crate::config::{Config, ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 
 pub(super) const TOPIC: &str = "topic";
@@ -54,6 +56,10 @@ impl Connector for FinishedFileSourceConnector {
 impl SourceConnector for FinishedFileSourceConnector {
     fn task(&self) -> Box<dyn SourceTask> {
         Box::new(FileStreamSourceTask::new(true))
+    }
+
+    fn exactly_once_support(&self, config: &Config) -> ExactlyOnceSupport {
+        FileStreamSourceConnector.exactly_once_support(config)
     }
 
     fn alter_offsets(
@@ -124,6 +130,11 @@ impl Connector for FileStreamSourceConnector {
 impl SourceConnector for FileStreamSourceConnector {
     fn task(&self) -> Box<dyn SourceTask> {
         Box::new(FileStreamSourceTask::new(false))
+    }
+
+    /// Each line has an offset of its own.
+    fn exactly_once_support(&self, _config: &Config) -> ExactlyOnceSupport {
+        ExactlyOnceSupport::Supported
     }
 
     fn alter_offsets(

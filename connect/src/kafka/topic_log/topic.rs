@@ -56,6 +56,8 @@ impl Topic {
         let config = ConsumerConfig {
             group_id: None,
             auto_offset_reset: AutoOffsetReset::Earliest,
+            // The end that `read_to_end` asks for lies beyond open transactions, so it waits for them.
+            isolation: client::Isolation::ReadCommitted,
             ..ConsumerConfig::default()
         };
         let consumer = Consumer::new(client, config);

@@ -27,7 +27,8 @@ mod task;
 
 use connect_api::config::{Config, ConfigDef};
 use connect_api::{
-    ConnectError, Connector, ConnectorContext, OffsetMap, SourceConnector, SourceTask, Uses,
+    ConnectError, Connector, ConnectorContext, ExactlyOnceSupport, OffsetMap, SourceConnector,
+    SourceTask, Uses,
 };
 
 use crate::error::Problem;
@@ -98,6 +99,19 @@ impl Connector for JdbcSourceConnector {
 impl SourceConnector for JdbcSourceConnector {
     fn task(&self) -> Box<dyn SourceTask> {
         Box::new(task::JdbcSourceTask::default())
+    }
+
+    /// Only an incrementing column gives each row an offset of its own.
+    fn exactly_once_support(&self, config: &Config) -> ExactlyOnceSupport {
+        let unsupported = |why: &str| ExactlyOnceSupport::Unsupported(why.to_owned());
+        match Settings::new(config).map(|settings| settings.mode) {
+            Ok(mode) if mode.incrementing => ExactlyOnceSupport::Supported,
+            Ok(mode) if mode.timestamp => unsupported(
+                "rows with the same timestamp share an offset; use the mode timestamp+incrementing",
+            ),
+            Ok(_) => unsupported("the mode bulk has no offsets"),
+            Err(_) => ExactlyOnceSupport::Unknown,
+        }
     }
 
     fn alter_offsets(

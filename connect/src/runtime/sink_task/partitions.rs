@@ -1,19 +1,21 @@
-//! Which partitions a sink task has, and how far they are committed.
+//! Which partitions a sink task has.
 //!
 //! They change only inside [`SinkRun::rebalance`] and [`SinkRun::follow_topics`]: what was put is flushed before partitions
 //! are given up, and nothing of a new partition is put before the task has said where to begin.
 
 use client::{CommitError, ConsumerRecord, RebalanceEvent, TopicPartition};
 
-use super::sink_task::{BACK_OFF, SinkRun, Standing};
-use super::source_task::wait;
-use crate::api::{ConnectError, OpenedPartition, SinkOffsets};
+use super::SinkRun;
+use super::state::SinkState;
+use crate::api::{ConnectError, OpenedPartition};
+use crate::runtime::failure::{BACK_OFF, wait};
+use crate::runtime::stall::Step;
 
 impl SinkRun {
     /// Follows a rebalance. Returns the partitions that begin elsewhere than at the committed offset.
     pub(super) async fn rebalance(
         &mut self,
-        at: &mut Standing,
+        at: &mut SinkState,
         event: RebalanceEvent,
     ) -> Result<Vec<TopicPartition>, ConnectError> {
         match event {
@@ -34,9 +36,11 @@ impl SinkRun {
 
     async fn open(
         &mut self,
-        at: &mut Standing,
+        at: &mut SinkState,
         partitions: Vec<TopicPartition>,
     ) -> Result<Vec<TopicPartition>, ConnectError> {
+        at.buffer.assigned(partitions.len());
+        at.supervision.progress.begin(Step::Start);
         if partitions.is_empty() {
             return Ok(Vec::new());
         }
@@ -68,7 +72,7 @@ impl SinkRun {
     /// that begin elsewhere.
     async fn begin(
         &mut self,
-        at: &mut Standing,
+        at: &mut SinkState,
         partitions: Vec<TopicPartition>,
     ) -> Result<Vec<TopicPartition>, ConnectError> {
         for partition in &partitions {
@@ -81,6 +85,7 @@ impl SinkRun {
             partition,
         });
         let opened: Vec<OpenedPartition> = opened.collect();
+        at.supervision.check_ownership().await;
         let starts = self.task.open(&opened).await?;
         for (partition, offset) in &starts {
             at.consumer
@@ -98,7 +103,7 @@ impl SinkRun {
     /// that the task wants to read from elsewhere.
     pub(super) async fn follow_topics(
         &mut self,
-        at: &mut Standing,
+        at: &mut SinkState,
         records: &[ConsumerRecord],
     ) -> Result<Vec<TopicPartition>, ConnectError> {
         let replaced = at.take_replaced(records);
@@ -119,7 +124,7 @@ impl SinkRun {
 
     pub(super) async fn give_up_partitions(
         &mut self,
-        at: &mut Standing,
+        at: &mut SinkState,
         commit: bool,
     ) -> Result<(), ConnectError> {
         if at.open.is_empty() {
@@ -134,84 +139,7 @@ impl SinkRun {
         at.topic_ids.clear();
         at.put.clear();
         at.committed.clear();
+        at.supervision.check_ownership().await;
         self.task.close(&open).await
-    }
-
-    /// Lets the task flush. Returns the offsets that may be committed.
-    async fn flush(&mut self, at: &Standing) -> Result<SinkOffsets, ConnectError> {
-        self.write_dead_letters().await?;
-        let ready = self.task.pre_commit(&at.put).await?;
-        // Of records that the task could not flush.
-        self.write_dead_letters().await?;
-        Ok(ready)
-    }
-
-    /// Waits until all dead letters are written. A task may itself remember the offsets that it is given, and begin behind them
-    /// when it starts again: so this comes before it flushes and before it gives up partitions.
-    async fn write_dead_letters(&mut self) -> Result<(), ConnectError> {
-        match &self.errors.dead_letters {
-            Some(letters) => letters.flush().await,
-            None => Ok(()),
-        }
-    }
-
-    /// Flushes, and commits what is new since the last commit.
-    pub(super) async fn commit(&mut self, at: &mut Standing) -> Result<(), ConnectError> {
-        if at.uncommitted(&at.put).is_empty() {
-            return Ok(());
-        }
-        let ready = self.flush(at).await?;
-        let offsets = at.uncommitted(&ready);
-        match at.consumer.commit(&offsets).await {
-            Ok(()) => {
-                self.task.committed(&ready);
-                at.committed.extend(ready);
-            }
-            // The next commit makes up for it; after a rebalance the new owner begins at the last one.
-            Err(error) => {
-                tracing::warn!(task = %self.errors.id, %error, "the offsets were not committed");
-            }
-        }
-        Ok(())
-    }
-}
-
-impl Standing {
-    /// Nothing more has come. Behind the last record there may be what no reader is shown: the marker of a transaction, or records of one
-    /// that was aborted. It is committed too, as others judge by that whether the connector has written everything.
-    pub(super) fn pass_hidden(&mut self) {
-        for partition in &self.open {
-            let known = self.put.get(partition).or_else(|| self.committed.get(partition));
-            let position = self.consumer.position(partition);
-            if let Some(position) = position.filter(|position| position > known.unwrap_or(&0)) {
-                self.put.insert(partition.clone(), position);
-            }
-        }
-    }
-
-    /// Those offsets that are not committed yet.
-    fn uncommitted(&self, offsets: &SinkOffsets) -> Vec<(TopicPartition, i64)> {
-        let new = |(partition, offset): &(&TopicPartition, &i64)| {
-            self.committed.get(*partition) != Some(*offset)
-        };
-        let new = offsets.iter().filter(new);
-        new.map(|(partition, offset)| (partition.clone(), *offset)).collect()
-    }
-
-    /// Partitions whose records are of another topic than those before, though its name is the same.
-    fn take_replaced(&mut self, records: &[ConsumerRecord]) -> Vec<TopicPartition> {
-        let same = |a: &ConsumerRecord, b: &ConsumerRecord| {
-            (a.partition, &a.topic) == (b.partition, &b.topic)
-        };
-        let mut replaced = Vec::new();
-        for record in records.chunk_by(same).filter_map(<[_]>::first) {
-            let partition = record.topic_partition();
-            let Some(id) = self.consumer.topic_id(&partition) else { continue };
-            let before = self.topic_ids.insert(partition.clone(), id);
-            if before.is_some_and(|before| before != id) {
-                replaced.push(partition);
-            }
-        }
-        replaced
     }
 }

@@ -1,0 +1,82 @@
+//! What a source declares about exactly-once delivery, and how its tasks end transactions (KIP-618).
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+/// Whether a task that starts from a committed offset returns exactly the records after it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ExactlyOnceSupport {
+    Supported,
+    /// With the reason, for the person who has asked for it.
+    Unsupported(String),
+    /// The connector does not declare it.
+    Unknown,
+}
+
+/// How a transaction ends. Where both are requested, it is aborted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum TransactionEnd {
+    Commit,
+    /// The records are discarded. Their offsets are committed, so that they are not read again.
+    Abort,
+}
+
+/// What a task has requested about the records of one poll.
+#[derive(Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct TransactionRequests {
+    /// By the index of the transaction's last record.
+    pub after_record: BTreeMap<usize, TransactionEnd>,
+    pub after_poll: Option<TransactionEnd>,
+}
+
+/// Lets a task end its transactions, under `transaction.boundary=connector`. A request is about the poll that is running, or
+/// else about the next one.
+#[derive(Clone, Debug, Default)]
+pub struct TransactionContext(Arc<Mutex<TransactionRequests>>);
+
+impl TransactionContext {
+    /// Ends the transaction after all records of the poll, also if there are none.
+    pub fn end_after_poll(&self, end: TransactionEnd) {
+        let mut requests = self.requests();
+        requests.after_poll = requests.after_poll.max(Some(end));
+    }
+
+    /// Ends the transaction after the record that has this index among those that the poll returns.
+    pub fn end_after_record(&self, index: usize, end: TransactionEnd) {
+        let mut requests = self.requests();
+        let requested = requests.after_record.entry(index).or_insert(end);
+        *requested = end.max(*requested);
+    }
+
+    /// For the worker, after each poll: what was requested since the last call.
+    pub fn take_requests(&self) -> TransactionRequests {
+        std::mem::take(&mut self.requests())
+    }
+
+    fn requests(&self) -> MutexGuard<'_, TransactionRequests> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::TransactionEnd::{Abort, Commit};
+    use super::*;
+
+    #[test]
+    fn an_abort_wins_and_requests_count_for_one_poll() {
+        let context = TransactionContext::default();
+        for end in [Commit, Abort, Commit] {
+            context.end_after_poll(end);
+            context.end_after_record(2, end);
+        }
+        let requests = context.take_requests();
+        assert_eq!(
+            (requests.after_poll, requests.after_record),
+            (Some(Abort), [(2, Abort)].into())
+        );
+        assert_eq!(context.take_requests(), TransactionRequests::default());
+    }
+}

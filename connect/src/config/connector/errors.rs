@@ -1,0 +1,85 @@
+//! The keys that say what becomes of a record that cannot be handled.
+
+use super::*;
+
+const ERRORS: &str = "Error Handling";
+
+pub(super) fn errors_def() -> ConfigDef {
+    ConfigDef::new()
+        .define(
+            ConfigKey::with_default(ERRORS_RETRY_TIMEOUT, ConfigType::Long, "0")
+                .doc(
+                    Importance::Medium,
+                    "How long an operation that failed is tried again, in milliseconds; 0 is not at all and -1 is \
+                     without end.",
+                )
+                .check(Validator::at_least(-1))
+                .show(ERRORS, 1, Width::Medium, "Retry Timeout for Errors"),
+        )
+        .define(
+            ConfigKey::with_default(ERRORS_RETRY_DELAY_MAX_MS, ConfigType::Long, "60000")
+                .doc(
+                    Importance::Medium,
+                    "Longest time between two attempts, in milliseconds. The first is 300 ms and each next twice \
+                     the last.",
+                )
+                .check(Validator::at_least(1))
+                .show(ERRORS, 2, Width::Medium, "Maximum Delay Between Retries for Errors"),
+        )
+        .define(
+            ConfigKey::with_default(ERRORS_TOLERANCE, ConfigType::String, "none")
+                .doc(
+                    Importance::Medium,
+                    "'none': a record that cannot be handled makes its task FAILED. 'all': it is skipped.",
+                )
+                .check(Validator::OneOf(&["none", "all"]))
+                .show(ERRORS, 3, Width::Short, "Error Tolerance"),
+        )
+        .define(
+            ConfigKey::with_default(ERRORS_LOG_ENABLE, ConfigType::Boolean, "false")
+                .doc(
+                    Importance::Medium,
+                    "Whether errors that are tolerated are logged as well.",
+                )
+                .show(ERRORS, 4, Width::Short, "Log Errors"),
+        )
+        .define(
+            ConfigKey::with_default(ERRORS_LOG_INCLUDE_MESSAGES, ConfigType::Boolean, "false")
+                .doc(
+                    Importance::Medium,
+                    "Whether that log shows the topic, partition, offset and timestamp of the record.",
+                )
+                .show(ERRORS, 5, Width::Short, "Log Error Details"),
+        )
+}
+
+pub(super) fn dead_letters_def() -> ConfigDef {
+    ConfigDef::new()
+        .define(
+            ConfigKey::with_default(DLQ_TOPIC, ConfigType::String, "")
+                .doc(
+                    Importance::Medium,
+                    "The topic that takes the records which cannot be handled, when errors are tolerated. Empty: \
+                     they are dropped.",
+                )
+                .show(ERRORS, 6, Width::Medium, "Dead Letter Queue Topic Name"),
+        )
+        .define(
+            ConfigKey::with_default(DLQ_REPLICATION_FACTOR, ConfigType::Short, "-1")
+                .doc(
+                    Importance::Medium,
+                    "Replicas of the dead letter topic when it does not exist yet; -1 is the broker's default (Kafka's \
+                     default here is 3, which one broker cannot make).",
+                )
+                .check(Validator::at_least(-1))
+                .show(ERRORS, 7, Width::Medium, "Dead Letter Queue Topic Replication Factor"),
+        )
+        .define(
+            ConfigKey::with_default(DLQ_CONTEXT_HEADERS, ConfigType::Boolean, "false")
+                .doc(
+                    Importance::Medium,
+                    "Whether dead letters carry headers that say where the record came from and what went wrong.",
+                )
+                .show(ERRORS, 8, Width::Medium, "Enable Error Context Headers"),
+        )
+}

@@ -1,0 +1,99 @@
+//! Copies the offsets of a connector's own topic to the worker's. No commit waits for that, or fails by it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::sync::watch;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::{OffsetChange, OffsetStore};
+use crate::api::canonical;
+use crate::kafka::StoreError;
+
+/// How long to wait before a copy that has failed is tried again.
+const BACK_OFF: Duration = Duration::from_secs(1);
+
+/// The longest wait for the last copies.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The latest offset of each partition that is not copied yet, by the canonical form of the partition.
+type Uncopied = Mutex<BTreeMap<String, OffsetChange>>;
+
+#[derive(Debug)]
+pub(super) struct Mirror {
+    /// The worker's.
+    pub(super) store: OffsetStore,
+    uncopied: Arc<Uncopied>,
+    /// Sent when `uncopied` has changed.
+    changed: watch::Sender<()>,
+    _copying: AbortOnDropHandle<()>,
+}
+
+impl Mirror {
+    pub(super) fn start(store: OffsetStore, connector: &str) -> Mirror {
+        let (uncopied, changed) = (Arc::default(), watch::Sender::new(()));
+        let copying =
+            copy(store.clone(), connector.to_owned(), Arc::clone(&uncopied), changed.clone());
+        Mirror { store, uncopied, changed, _copying: AbortOnDropHandle::new(tokio::spawn(copying)) }
+    }
+}
+
+async fn copy(
+    store: OffsetStore,
+    connector: String,
+    uncopied: Arc<Uncopied>,
+    changed: watch::Sender<()>,
+) {
+    let mut changes = changed.subscribe();
+    while changes.wait_for(|()| !uncopied.lock().is_empty()).await.is_ok() {
+        let taken = uncopied.lock().clone();
+        let offsets: Vec<OffsetChange> = taken.values().cloned().collect();
+        match store.append(&connector, &offsets).await {
+            Ok(()) => {
+                uncopied.lock().retain(|name, latest| taken.get(name) != Some(latest));
+                changed.send_replace(());
+            }
+            Err(error) => {
+                tracing::warn!(connector, %error, "cannot copy offsets to the worker's topic; trying again");
+                tokio::time::sleep(BACK_OFF).await;
+            }
+        }
+    }
+}
+
+impl OffsetStore {
+    /// Comes before a partition is forgotten in the connector's own topic: an offset that stayed in the fall-back would count again.
+    pub(crate) async fn forget_in_fallback(
+        &self,
+        connector: &str,
+        changes: &[OffsetChange],
+    ) -> Result<(), StoreError> {
+        let Some(fallback) = &self.fallback else { return Ok(()) };
+        let forgotten: Vec<OffsetChange> =
+            changes.iter().filter(|(_, offset)| offset.is_none()).cloned().collect();
+        fallback.store.append(connector, &forgotten).await
+    }
+
+    /// Has offsets that are committed in a connector's own topic copied to the worker's.
+    pub(crate) fn mirror(&self, changes: Vec<OffsetChange>) {
+        let Some(fallback) = &self.fallback else { return };
+        let set = changes.into_iter().filter(|(_, offset)| offset.is_some());
+        fallback.uncopied.lock().extend(set.map(|change| (canonical(&change.0), change)));
+        fallback.changed.send_replace(());
+    }
+
+    /// Waits a short time for the copies: they end with the last clone of the store.
+    pub(crate) async fn flush_mirror(&self) {
+        let Some(fallback) = &self.fallback else { return };
+        let mut changes = fallback.changed.subscribe();
+        let copied = changes.wait_for(|()| fallback.uncopied.lock().is_empty());
+        if tokio::time::timeout(FLUSH_TIMEOUT, copied).await.is_err() {
+            tracing::warn!(
+                topic = self.log.topic(),
+                "the worker's offset topic lacks the last offsets of this topic"
+            );
+        }
+    }
+}

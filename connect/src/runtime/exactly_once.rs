@@ -1,0 +1,91 @@
+//! Exactly-once sources (KIP-618): a task writes its records, its dead letters and its offsets in the same transactions.
+//!
+//! * `boundary`: when a transaction ends. `writer`: what goes into it.
+//! * `checks`: which configurations are refused.
+//!
+//! The order at the start is what makes it safe:
+//!
+//! 1. The leader fences the tasks of earlier configurations, which may have had other source partitions.
+//! 2. The task's own producer fences the last one with its transactional id.
+//! 3. The task checks that there is no later configuration, whose fencing it would have undone in step 2.
+//! 4. It reads the offsets: nobody else can add to them any more.
+
+mod boundary;
+pub(crate) mod checks;
+mod writer;
+
+use client::{
+    Client, ProducerConfig, TransactionCause, TransactionConfig, TransactionError,
+    TransactionalProducer,
+};
+
+pub(super) use self::boundary::Boundary;
+use self::writer::TransactionWriter;
+use super::overrides;
+use super::source_task::polling::Polling;
+use crate::api::ConnectError;
+
+impl Polling {
+    /// Runs until it is stopped or fails. No transaction is left open.
+    pub(super) async fn run_exactly_once(
+        mut self,
+        client: &Client,
+        (config, transactions): (ProducerConfig, TransactionConfig),
+        boundary: Boundary,
+    ) -> Result<(), ConnectError> {
+        let max_record_bytes = overrides::max_record_bytes(&config);
+        let timeout = std::time::Duration::from_millis(transactions.transaction_timeout_ms.into());
+        let producer = TransactionalProducer::new(client, config, transactions);
+        let stop = self.stop.clone();
+        let owner = std::sync::Arc::clone(&self.supervision.owner);
+        let supervision = self.supervision.clone();
+        let taking_over = async {
+            owner.fence_predecessors().await?;
+            supervision.check_ownership().await;
+            producer.init_transactions().await.map_err(not_initialised)?;
+            owner.configs_are_current().await
+        };
+        match stop.run_until_cancelled(taking_over).await.transpose()? {
+            Some(true) => {}
+            Some(false) => {
+                return Err(ConnectError::retriable("the connector has newer task configurations"));
+            }
+            None => return Ok(()),
+        }
+        self.supervision.progress.set_commit_interval(boundary.longest_wait(timeout));
+        if let Some(context) = boundary.context() {
+            self.task.set_transaction_context(context);
+        }
+        let mut writer = TransactionWriter::new(&self, producer, boundary, max_record_bytes);
+        let result = match self.start().await {
+            Ok(true) => self.run(&mut writer, &stop).await,
+            not_started => not_started.map(drop),
+        };
+        let result = writer.close(result).await;
+        self.stop().await;
+        result
+    }
+}
+
+fn not_initialised(error: TransactionError) -> ConnectError {
+    let message = format!("cannot initialise the transactional producer: {error}");
+    match error {
+        TransactionError::Fatal(_) => ConnectError::Fatal(message),
+        _ => ConnectError::Retriable(message),
+    }
+}
+
+/// A task that starts again goes on from its committed offsets, so that is safe after any failure. It is in vain where a record
+/// is the cause. A task that was fenced by its successor is not started again: its worker no longer has it.
+fn failed(error: TransactionError) -> ConnectError {
+    let message = format!("the transaction has failed: {error}");
+    match error {
+        TransactionError::Abortable(TransactionCause::Produce(cause))
+            if cause.is_about_record()
+                || matches!(*cause, client::ProduceError::UnknownPartition(_)) =>
+        {
+            ConnectError::Fatal(message)
+        }
+        _ => ConnectError::Retriable(message),
+    }
+}

@@ -1,0 +1,151 @@
+//! Writes a task's records in transactions, each of which ends with the offsets of its records.
+
+use client::{ProducerRecord, TransactionalProducer};
+use tokio::time::Instant;
+
+use super::{Boundary, failed};
+use crate::api::{ConnectError, TransactionEnd};
+use crate::kafka::OffsetStore;
+use crate::runtime::letter::Letter;
+use crate::runtime::pending_offsets::Pending;
+use crate::runtime::source_task::in_flight::InFlight;
+use crate::runtime::source_task::pipeline::{Output, Prepared, check_size};
+use crate::runtime::source_task::polling::{Polling, Writer};
+use crate::runtime::supervision::Supervision;
+use connect_group::TaskId;
+
+pub(super) struct TransactionWriter {
+    id: TaskId,
+    producer: TransactionalProducer,
+    offsets: OffsetStore,
+    supervision: Supervision,
+    boundary: Boundary,
+    max_record_bytes: usize,
+    in_flight: InFlight,
+    pending: Pending,
+    is_open: bool,
+    /// Set in the middle of a poll's records, and of a transaction's end: where the loop ends then, nothing is committed.
+    is_unfinished: bool,
+    has_committed: bool,
+}
+
+impl TransactionWriter {
+    pub(super) fn new(
+        task: &Polling,
+        producer: TransactionalProducer,
+        boundary: Boundary,
+        max_record_bytes: usize,
+    ) -> TransactionWriter {
+        TransactionWriter {
+            id: task.errors.id.clone(),
+            producer,
+            offsets: task.offsets.clone(),
+            supervision: task.supervision.clone(),
+            boundary,
+            max_record_bytes,
+            in_flight: InFlight::new(task.supervision.budget.share()),
+            pending: Pending::default(),
+            is_open: false,
+            is_unfinished: false,
+            has_committed: false,
+        }
+    }
+
+    /// After the loop, which has ended with `result`. What is not committed is aborted, and read again by the next task.
+    pub(super) async fn close(
+        mut self,
+        mut result: Result<(), ConnectError>,
+    ) -> Result<(), ConnectError> {
+        if result.is_ok() && !self.is_unfinished {
+            result = self.pause().await;
+        }
+        self.supervision.check_ownership().await;
+        if let Err(error) = self.producer.close().await {
+            tracing::debug!(task = %self.id, %error, "the last transaction is left to the coordinator");
+        }
+        result
+    }
+
+    async fn send(&mut self, record: ProducerRecord) -> Result<(), ConnectError> {
+        if !self.is_open {
+            self.producer.begin_transaction().await.map_err(failed)?;
+            self.is_open = true;
+        }
+        let bytes = self.in_flight.wait_for_room(&record).await;
+        let delivery = self.producer.send(record).await.map_err(failed)?;
+        self.in_flight.add(delivery, bytes);
+        Ok(())
+    }
+
+    /// A record that is refused fails its transaction, so a letter that is too large is not even tried.
+    fn fit(&self, Letter { whole, summary }: Letter) -> ProducerRecord {
+        match check_size(&whole, self.max_record_bytes) {
+            Ok(()) => whole,
+            Err(refusal) => summary.into_record(&whole.topic, &refusal),
+        }
+    }
+
+    async fn end_transaction(&mut self, end: TransactionEnd) -> Result<(), ConnectError> {
+        if self.pending.records == 0 {
+            return Ok(());
+        }
+        if end == TransactionEnd::Abort && self.is_open {
+            self.producer.abort_transaction().await.map_err(failed)?;
+            self.is_open = false;
+        }
+        // The offsets come last: until the commit, their readers have to wait.
+        let changes = self.pending.changes();
+        for record in self.offsets.records(&self.id.connector, &changes) {
+            self.send(record).await?;
+        }
+        self.supervision.check_ownership().await;
+        self.producer.commit_transaction().await.map_err(failed)?;
+        (self.is_open, self.has_committed) = (false, true);
+        self.offsets.mirror(changes);
+        self.supervision.progress.committed(self.pending.clear());
+        Ok(())
+    }
+}
+
+impl Writer for TransactionWriter {
+    fn begin_batch(&mut self) {
+        self.is_unfinished = true;
+        self.boundary.polled();
+    }
+
+    async fn write(&mut self, index: usize, record: Prepared) -> Result<(), ConnectError> {
+        match record.output {
+            Output::Record(record) => self.send(record).await?,
+            Output::Letter(letter) => self.send(self.fit(*letter)).await?,
+            Output::Nothing => {}
+        }
+        self.pending.add(record.partition, record.offset);
+        match self.boundary.after_record(index) {
+            Some(end) => self.end_transaction(end).await,
+            None => Ok(()),
+        }
+    }
+
+    async fn end_batch(&mut self) -> Result<(), ConnectError> {
+        if let Some(end) = self.boundary.after_poll(self.pending.records > 0, Instant::now()) {
+            self.end_transaction(end).await?;
+        }
+        self.is_unfinished = false;
+        self.in_flight.release_finished();
+        Ok(())
+    }
+
+    async fn pause(&mut self) -> Result<(), ConnectError> {
+        if self.boundary.commits_early() {
+            self.is_unfinished = true;
+            self.end_transaction(TransactionEnd::Commit).await?;
+            self.is_unfinished = false;
+        }
+        self.in_flight.wait_for_all().await;
+        Ok(())
+    }
+
+    fn take_committed(&mut self) -> bool {
+        std::mem::take(&mut self.has_committed)
+    }
+}

@@ -1,0 +1,84 @@
+//! Kafka's keys of producers and consumers that the client has.
+
+use client::{AutoOffsetReset, Compression, ConsumerConfig, Isolation, ProducerConfig};
+
+pub(super) const TRANSACTION_TIMEOUT_MS: &str = "transaction.timeout.ms";
+
+fn number<T: std::str::FromStr>(key: &str, value: &str, into: &mut T) -> Result<(), String> {
+    match value.parse() {
+        Ok(number) => {
+            *into = number;
+            Ok(())
+        }
+        Err(_) => Err(format!("Invalid value {value} for configuration {key}: Not a number")),
+    }
+}
+
+fn invalid(key: &str, value: &str, known: &str) -> String {
+    format!("Invalid value {value} for configuration {key}: String must be one of: {known}")
+}
+
+pub(super) fn set_producer(
+    config: &mut ProducerConfig,
+    key: &str,
+    value: &str,
+) -> Result<(), String> {
+    match key {
+        "linger.ms" => number(key, value, &mut config.linger_ms),
+        "batch.size" => number(key, value, &mut config.batch_size_bytes),
+        "buffer.memory" => number(key, value, &mut config.buffer_bytes),
+        "max.request.size" => number(key, value, &mut config.max_request_bytes),
+        "max.block.ms" => number(key, value, &mut config.max_block_ms),
+        "delivery.timeout.ms" => number(key, value, &mut config.delivery_timeout_ms),
+        "max.in.flight.requests.per.connection" => number(key, value, &mut config.max_in_flight),
+        // It belongs to the transactions, not to `config`.
+        TRANSACTION_TIMEOUT_MS => number(key, value, &mut 0u32),
+        "compression.type" => {
+            config.compression = match value {
+                "none" => Compression::None,
+                "gzip" => Compression::Gzip,
+                "snappy" => Compression::Snappy,
+                "lz4" => Compression::Lz4,
+                "zstd" => Compression::Zstd,
+                _ => return Err(invalid(key, value, "none, gzip, snappy, lz4, zstd")),
+            };
+            Ok(())
+        }
+        _ => Err(format!("this worker's producer has no configuration {key}")),
+    }
+}
+
+pub(super) fn set_consumer(
+    config: &mut ConsumerConfig,
+    key: &str,
+    value: &str,
+) -> Result<(), String> {
+    match key {
+        "max.poll.records" => number(key, value, &mut config.max_poll_records),
+        "max.poll.interval.ms" => number(key, value, &mut config.max_poll_interval_ms),
+        "session.timeout.ms" => number(key, value, &mut config.session_timeout_ms),
+        "heartbeat.interval.ms" => number(key, value, &mut config.heartbeat_interval_ms),
+        "fetch.max.wait.ms" => number(key, value, &mut config.fetch_max_wait_ms),
+        "fetch.min.bytes" => number(key, value, &mut config.fetch_min_bytes),
+        "fetch.max.bytes" => number(key, value, &mut config.fetch_max_bytes),
+        "max.partition.fetch.bytes" => number(key, value, &mut config.max_partition_fetch_bytes),
+        "auto.offset.reset" => {
+            config.auto_offset_reset = match value {
+                "earliest" => AutoOffsetReset::Earliest,
+                "latest" => AutoOffsetReset::Latest,
+                "none" => AutoOffsetReset::None,
+                _ => return Err(invalid(key, value, "earliest, latest, none")),
+            };
+            Ok(())
+        }
+        "isolation.level" => {
+            config.isolation = match value {
+                "read_uncommitted" => Isolation::ReadUncommitted,
+                "read_committed" => Isolation::ReadCommitted,
+                _ => return Err(invalid(key, value, "read_uncommitted, read_committed")),
+            };
+            Ok(())
+        }
+        _ => Err(format!("this worker's consumer has no configuration {key}")),
+    }
+}

@@ -1,0 +1,36 @@
+use client::{Compression, Isolation};
+
+use super::*;
+
+fn config(pairs: &[(&str, &str)]) -> Config {
+    pairs.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect()
+}
+
+#[test]
+fn the_connector_overrides_the_worker() {
+    let worker = config(&[("producer.linger.ms", "7"), ("producer.batch.size", "9")]);
+    let connector = config(&[
+        ("producer.override.linger.ms", "50"),
+        ("producer.override.compression.type", "zstd"),
+    ]);
+    let producer = producer(&worker, &connector).unwrap();
+    assert_eq!((producer.linger_ms, producer.batch_size_bytes), (50, 9));
+    assert_eq!(producer.compression, Compression::Zstd);
+    let connector = config(&[("consumer.override.isolation.level", "read_committed")]);
+    let consumer = consumer(&Config::new(), &connector).unwrap();
+    assert_eq!(consumer.isolation, Isolation::ReadCommitted);
+    assert_eq!(consumer.auto_offset_reset, AutoOffsetReset::Earliest);
+}
+
+#[test]
+fn what_does_not_work_is_told_of_a_connector_and_passed_over_of_a_worker() {
+    let wrong = config(&[
+        ("consumer.override.session.timeout.ms", "soon"),
+        ("consumer.override.auto.offset.reset", "middle"),
+        ("consumer.override.client.dns", "x"),
+    ]);
+    let problems = consumer(&Config::new(), &wrong).unwrap_err();
+    assert_eq!(problems.len(), 3);
+    assert!(problems.iter().all(|problem| wrong.contains_key(&problem.key)));
+    assert!(producer(&config(&[("producer.unknown", "x")]), &Config::new()).is_ok());
+}

@@ -1,0 +1,64 @@
+//! The keys of a worker that only its tasks read.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::budget::Budget;
+use crate::config::connector::{is_word, one_of_any_case};
+use crate::config::{ConfigDef, ConfigKey, ConfigType, Importance, Parsed, Validator};
+
+pub(crate) const EXACTLY_ONCE: &str = "exactly.once.source.support";
+const BUFFER_MEMORY: &str = "tasks.buffer.memory";
+const STALL_TIMEOUT_MS: &str = "task.stall.timeout.ms";
+
+const DEFAULT_GROUP_ID: &str = "connect-cluster";
+const MIN_BUFFER_MEMORY: i64 = 1 << 20;
+
+pub(crate) fn task_def() -> ConfigDef {
+    ConfigDef::new()
+        .define(
+            ConfigKey::with_default(EXACTLY_ONCE, ConfigType::String, "disabled")
+                .doc(
+                    Importance::High,
+                    "'enabled': source tasks write their records and offsets in transactions. A running group gets there by \
+                     way of 'preparing'.",
+                )
+                .check(Validator::Custom(|text| one_of_any_case(text, &["disabled", "preparing", "enabled"]))),
+        )
+        .define(
+            ConfigKey::with_default(BUFFER_MEMORY, ConfigType::Long, "268435456")
+                .doc(Importance::Medium, "Bytes that the producers and consumers of all tasks share for their buffers.")
+                .check(Validator::at_least(MIN_BUFFER_MEMORY)),
+        )
+        .define(
+            ConfigKey::with_default(STALL_TIMEOUT_MS, ConfigType::Long, "60000")
+                .doc(
+                    Importance::Low,
+                    "How long a task that has work may make no progress before it is shown as stalled, in milliseconds.",
+                )
+                .check(Validator::at_least(1)),
+        )
+}
+
+/// What those keys say. Clones share the budget.
+#[derive(Clone, Debug)]
+pub(crate) struct TaskSettings {
+    /// Whether source tasks write in transactions.
+    pub(crate) exactly_once: bool,
+    /// The worker's group, with which transactional ids begin.
+    pub(crate) group_id: String,
+    pub(crate) stall_timeout: Duration,
+    pub(crate) budget: Arc<Budget>,
+}
+
+impl TaskSettings {
+    pub(crate) fn new(parsed: &Parsed) -> TaskSettings {
+        let number = |key| parsed.int(key).unwrap_or_default().unsigned_abs();
+        TaskSettings {
+            exactly_once: is_word(parsed, EXACTLY_ONCE, "enabled"),
+            group_id: DEFAULT_GROUP_ID.to_owned(),
+            stall_timeout: Duration::from_millis(number(STALL_TIMEOUT_MS)),
+            budget: Budget::new(usize::try_from(number(BUFFER_MEMORY)).unwrap_or(usize::MAX)),
+        }
+    }
+}

@@ -1,0 +1,50 @@
+//! Flushes a sink task and commits its offsets.
+
+use super::SinkRun;
+use super::state::SinkState;
+use crate::api::{ConnectError, SinkOffsets};
+use crate::runtime::stall::Step;
+
+impl SinkRun {
+    /// Lets the task flush. Returns the offsets that may be committed.
+    pub(super) async fn flush(&mut self, at: &mut SinkState) -> Result<SinkOffsets, ConnectError> {
+        at.supervision.progress.begin(Step::Flush);
+        self.write_dead_letters().await?;
+        at.supervision.check_ownership().await;
+        let ready = self.task.pre_commit(&at.put).await?;
+        // Of records that the task could not flush.
+        self.write_dead_letters().await?;
+        Ok(ready)
+    }
+
+    /// Waits until all dead letters are written. A task may itself remember the offsets that it is given, and begin behind them
+    /// when it starts again: so this comes before it flushes and before it gives up partitions.
+    pub(super) async fn write_dead_letters(&mut self) -> Result<(), ConnectError> {
+        match &self.errors.dead_letters {
+            Some(letters) => letters.flush().await,
+            None => Ok(()),
+        }
+    }
+
+    /// Flushes, and commits what is new since the last commit.
+    pub(super) async fn commit(&mut self, at: &mut SinkState) -> Result<(), ConnectError> {
+        if at.uncommitted(&at.put).is_empty() {
+            return Ok(());
+        }
+        let ready = self.flush(at).await?;
+        let offsets = at.uncommitted(&ready);
+        at.supervision.check_ownership().await;
+        at.supervision.progress.begin(Step::Commit);
+        match at.consumer.commit(&offsets).await {
+            Ok(()) => {
+                self.task.committed(&ready);
+                at.committed.extend(ready);
+            }
+            // The next commit makes up for it; after a rebalance the new owner begins at the last one.
+            Err(error) => {
+                tracing::warn!(task = %self.errors.id, %error, "the offsets were not committed");
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,34 @@
+//! Takes the records that a sink task itself cannot write.
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+
+use crate::api::{ConnectError, ErrantRecordReporter, SinkRecord};
+use crate::providers::Hidden;
+use crate::runtime::tolerance::{Concerned, ErrorHandler, Stage};
+
+#[derive(Debug)]
+pub(super) struct Errant {
+    pub(super) errors: Arc<ErrorHandler>,
+    pub(super) class: String,
+    /// A task may report from a thread of its own.
+    pub(super) hidden: Hidden,
+}
+
+impl ErrantRecordReporter for Errant {
+    fn report<'a>(
+        &'a self,
+        record: &'a SinkRecord,
+        error: ConnectError,
+    ) -> BoxFuture<'a, Result<(), ConnectError>> {
+        let concerned = Concerned {
+            stage: Stage::TaskPut,
+            class: &self.class,
+            topic: &record.record.topic,
+            consumed: Some((&record.original, record.offset, &record.raw)),
+            timestamp_ms: record.record.timestamp_ms,
+        };
+        Box::pin(self.hidden.clone().around(self.errors.give_up(concerned, error)))
+    }
+}

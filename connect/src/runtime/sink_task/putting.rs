@@ -1,0 +1,71 @@
+//! Converts and transforms what was consumed, and puts it into the task.
+
+use client::ConsumerRecord;
+
+use super::SinkRun;
+use super::state::SinkState;
+use crate::api::{ConnectError, SinkOffsets, SinkRecord};
+use crate::providers::Hidden;
+use crate::runtime::stall::Step;
+
+impl SinkRun {
+    pub(super) async fn deliver(
+        &mut self,
+        at: &mut SinkState,
+        mut records: Vec<ConsumerRecord>,
+    ) -> Result<(), ConnectError> {
+        let moved = self.follow_topics(at, &records).await?;
+        records.retain(|record| !moved.contains(&record.topic_partition()));
+        at.supervision.progress.begin(Step::Put);
+        let mut converted = Vec::with_capacity(records.len());
+        let mut next = SinkOffsets::new();
+        for record in records {
+            let partition = record.topic_partition();
+            if !at.topics.contains(&record.topic) {
+                self.reporter.topic_used_now(&record.topic).await;
+                at.topics.insert(record.topic.clone());
+            }
+            next.insert(partition.clone(), record.offset + 1);
+            if let Some(record) = self.conversion.convert(partition, record).await? {
+                converted.extend(at.chain.apply_to_sink(&self.errors, record).await?);
+            }
+        }
+        self.put(at, converted, next).await
+    }
+
+    /// What the status says of a task that runs and writes nothing.
+    pub(super) fn note(&self, at: &SinkState) -> Option<String> {
+        if at.again.is_some() {
+            return Some(format!("{}; trying again", at.refusal));
+        }
+        at.open.is_empty().then(|| match self.topics.as_slice() {
+            [] => "waits for a topic that matches topics.regex".to_owned(),
+            topics => format!("waits for partitions of {}", topics.join(", ")),
+        })
+    }
+
+    pub(super) async fn put(
+        &mut self,
+        at: &mut SinkState,
+        records: Vec<SinkRecord>,
+        next: SinkOffsets,
+    ) -> Result<(), ConnectError> {
+        at.supervision.check_ownership().await;
+        at.supervision.progress.begin(Step::Put);
+        let result = if records.is_empty() { Ok(()) } else { self.task.put(&records).await };
+        match result {
+            Ok(()) => {
+                at.supervision.progress.advance();
+                at.put.extend(next);
+                Ok(())
+            }
+            Err(error) if error.is_retriable() => {
+                let error = Hidden::of_task().in_error(error);
+                tracing::warn!(task = %self.errors.id, %error, "records were not taken; putting them again");
+                (at.again, at.refusal) = (Some((records, next)), error.to_string());
+                Ok(())
+            }
+            Err(error) => Err(error),
+        }
+    }
+}

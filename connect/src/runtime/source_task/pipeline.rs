@@ -1,0 +1,104 @@
+//! Makes of a source's record what is written for it.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use client::{ProduceError, ProducerRecord};
+use protocol::Str;
+
+use super::in_flight::size_of_record;
+use crate::api::{ConnectError, ConnectRecord, OffsetMap, SourceRecord};
+use crate::runtime::conversion::SourceConversion;
+use crate::runtime::letter::Letter;
+use crate::runtime::reporter::Reporter;
+use crate::runtime::tolerance::Incident;
+use crate::runtime::topic_creation::TopicCreation;
+use crate::transforms::Chain;
+
+/// What is written for a record. Its offset counts in its turn in each case.
+#[derive(Debug)]
+pub(in crate::runtime) enum Output {
+    Record(ProducerRecord),
+    Letter(Box<Letter>),
+    /// The record was filtered out, or given up without a dead-letter topic.
+    Nothing,
+}
+
+#[derive(Debug)]
+pub(in crate::runtime) struct Prepared {
+    pub(in crate::runtime) output: Output,
+    pub(in crate::runtime) partition: Arc<OffsetMap>,
+    pub(in crate::runtime) offset: OffsetMap,
+}
+
+pub(in crate::runtime) struct Pipeline {
+    chain: Chain,
+    conversion: SourceConversion,
+    topic_creation: TopicCreation,
+    /// The producer's limit. It is checked here, where the record can still become a letter, and fails no transaction.
+    max_record_bytes: usize,
+    known_topics: HashSet<Str>,
+}
+
+impl Pipeline {
+    pub(in crate::runtime) fn new(
+        chain: Chain,
+        conversion: SourceConversion,
+        topic_creation: TopicCreation,
+        max_record_bytes: usize,
+    ) -> Pipeline {
+        Pipeline {
+            chain,
+            conversion,
+            topic_creation,
+            max_record_bytes,
+            known_topics: HashSet::new(),
+        }
+    }
+
+    pub(super) async fn prepare(
+        &mut self,
+        record: SourceRecord,
+        reporter: &Reporter,
+    ) -> Result<Prepared, ConnectError> {
+        let errors = &self.conversion.errors;
+        let letters = errors.dead_letters.as_ref().filter(|_| errors.policy.tolerate);
+        // A transformation uses its record up.
+        let original = letters.map(|letters| (letters, record.clone()));
+        let SourceRecord { record, source_partition: partition, source_offset: offset } = record;
+        let Some(record) = self.convert(record).await? else {
+            let letter = original.and_then(|(letters, original)| letters.take_letter(&original));
+            let output = letter.map_or(Output::Nothing, |letter| Output::Letter(Box::new(letter)));
+            return Ok(Prepared { output, partition, offset });
+        };
+        if !self.known_topics.contains(&record.topic) {
+            self.topic_creation.ensure(&record.topic).await?;
+            reporter.topic_used_now(&record.topic).await;
+            self.known_topics.insert(record.topic.clone());
+        }
+        Ok(Prepared { output: Output::Record(record), partition, offset })
+    }
+
+    /// `None` for a record that was filtered out or given up.
+    async fn convert(&self, record: ConnectRecord) -> Result<Option<ProducerRecord>, ConnectError> {
+        let errors = &self.conversion.errors;
+        let Some(record) = self.chain.apply(errors, record, None).await? else { return Ok(None) };
+        let Some(record) = self.conversion.convert(&record).await? else { return Ok(None) };
+        match check_size(&record, self.max_record_bytes) {
+            Ok(()) => Ok(Some(record)),
+            Err(error) => {
+                let error = ConnectError::fatal(error.to_string());
+                errors.give_up(Incident::of_producer(&record.topic), error).await.map(|()| None)
+            }
+        }
+    }
+}
+
+/// Fails as a producer with this limit would.
+pub(in crate::runtime) fn check_size(
+    record: &ProducerRecord,
+    limit: usize,
+) -> Result<(), ProduceError> {
+    let bytes = size_of_record(record);
+    if bytes > limit { Err(ProduceError::RecordTooLarge { bytes, limit }) } else { Ok(()) }
+}

@@ -1,0 +1,137 @@
+//! The loop of a source task, whatever its guarantee of delivery.
+
+use std::sync::Arc;
+
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use super::pipeline::{Pipeline, Prepared};
+use crate::api::{ConnectError, SourceRecord, SourceTask, SourceTaskContext};
+use crate::config::Config;
+use crate::kafka::OffsetStore;
+use crate::providers::Hidden;
+use crate::runtime::failure::{BACK_OFF, wait};
+use crate::runtime::reporter::Reporter;
+use crate::runtime::stall::Step;
+use crate::runtime::supervision::Supervision;
+use crate::runtime::tolerance::ErrorHandler;
+
+/// Writes a task's records and commits their offsets.
+pub(in crate::runtime) trait Writer {
+    /// A poll has returned.
+    fn begin_batch(&mut self) {}
+
+    /// Takes the poll's record with this index. It may be dropped: then the loop ends.
+    async fn write(&mut self, index: usize, record: Prepared) -> Result<(), ConnectError>;
+
+    /// All records of the poll were taken.
+    async fn end_batch(&mut self) -> Result<(), ConnectError>;
+
+    /// No more records come for now. It may be dropped: then the loop ends.
+    async fn pause(&mut self) -> Result<(), ConnectError>;
+
+    /// Whether offsets were committed since the last call.
+    fn take_committed(&mut self) -> bool;
+}
+
+/// A source task with what it runs with.
+pub(in crate::runtime) struct Polling {
+    pub(in crate::runtime) task: Box<dyn SourceTask>,
+    pub(in crate::runtime) config: Arc<Config>,
+    pub(in crate::runtime) context: SourceTaskContext,
+    pub(in crate::runtime) offsets: OffsetStore,
+    pub(in crate::runtime) errors: Arc<ErrorHandler>,
+    pub(in crate::runtime) pipeline: Pipeline,
+    pub(in crate::runtime) reporter: Reporter,
+    pub(in crate::runtime) supervision: Supervision,
+    pub(in crate::runtime) paused: watch::Receiver<bool>,
+    pub(in crate::runtime) stop: CancellationToken,
+}
+
+impl Polling {
+    /// Reads the offsets and starts the task. False when it is to stop before that.
+    pub(in crate::runtime) async fn start(&mut self) -> Result<bool, ConnectError> {
+        loop {
+            match self.stop.run_until_cancelled(self.offsets.refresh()).await {
+                None => return Ok(false),
+                Some(Ok(())) => break,
+                Some(Err(error)) => {
+                    tracing::warn!(task = %self.errors.id, %error, "cannot read the source offsets; trying again");
+                    wait(&self.stop, BACK_OFF).await;
+                }
+            }
+        }
+        self.task.start(self.context.clone(), &self.config).await?;
+        self.reporter.running().await;
+        Ok(true)
+    }
+
+    /// Comes last, also after a failure.
+    pub(in crate::runtime) async fn stop(mut self) {
+        self.task.stop().await;
+        self.offsets.flush_mirror().await;
+    }
+
+    /// Runs until `end` is cancelled or something fails.
+    pub(in crate::runtime) async fn run(
+        &mut self,
+        writer: &mut impl Writer,
+        end: &CancellationToken,
+    ) -> Result<(), ConnectError> {
+        while !end.is_cancelled() {
+            if *self.paused.borrow_and_update() {
+                end.run_until_cancelled(writer.pause()).await.transpose()?;
+                self.supervision.progress.idle();
+                if !matches!(end.run_until_cancelled(self.paused.changed()).await, Some(Ok(()))) {
+                    break;
+                }
+                continue;
+            }
+            self.supervision.check_ownership().await;
+            self.supervision.progress.begin(Step::Poll);
+            if writer.take_committed() {
+                self.task.committed().await?;
+            }
+            match end.run_until_cancelled(self.task.poll()).await {
+                None => break,
+                Some(Ok(records)) => self.write(writer, records, end).await?,
+                Some(Err(error)) if error.is_retriable() => {
+                    let error = Hidden::of_task().in_error(error);
+                    tracing::warn!(task = %self.errors.id, %error, "a poll failed; trying again");
+                    writer.end_batch().await?;
+                    wait(end, BACK_OFF).await;
+                }
+                Some(Err(error)) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    async fn write(
+        &mut self,
+        writer: &mut impl Writer,
+        records: Vec<SourceRecord>,
+        end: &CancellationToken,
+    ) -> Result<(), ConnectError> {
+        let (progress, count) = (&self.supervision.progress, records.len());
+        if count > 0 {
+            progress.working();
+        }
+        progress.begin(Step::Produce);
+        writer.begin_batch();
+        for (index, record) in records.into_iter().enumerate() {
+            let (pipeline, reporter) = (&mut self.pipeline, &self.reporter);
+            let writing =
+                async { writer.write(index, pipeline.prepare(record, reporter).await?).await };
+            let Some(written) = end.run_until_cancelled(writing).await else { return Ok(()) };
+            written?;
+            progress.advance();
+        }
+        progress.polled(count, self.task.at_end());
+        progress.begin(Step::Commit);
+        writer.end_batch().await?;
+        progress.idle();
+        self.reporter.note(self.task.note()).await;
+        Ok(())
+    }
+}

@@ -1,0 +1,131 @@
+//! Notices a task that has work and makes no progress. Its state stays RUNNING; its status and a metric show the stall.
+
+use std::convert::Infallible;
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::progress::Progress;
+use super::reporter::Reporter;
+
+/// So many times within the timeout a task is looked at.
+const SAMPLES_PER_TIMEOUT: u32 = 10;
+
+/// A kind of work.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Step {
+    Start,
+    Poll,
+    Produce,
+    Consume,
+    Put,
+    Flush,
+    Commit,
+}
+
+impl Step {
+    fn describe(self) -> &'static str {
+        match self {
+            Step::Start => "starting",
+            Step::Poll => "reading from the source",
+            Step::Produce => "converting records and writing them to Kafka",
+            Step::Consume => "reading from Kafka",
+            Step::Put => "converting records and writing them to the sink",
+            Step::Flush => "flushing the sink",
+            Step::Commit => "waiting for Kafka to acknowledge records and offsets",
+        }
+    }
+}
+
+/// A task at one moment.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Sample {
+    pub(super) step: Option<Step>,
+    pub(super) advances: u64,
+    pub(super) committed: u64,
+    pub(super) has_uncommitted: bool,
+    pub(super) commit_interval: Duration,
+}
+
+/// Since when a count has stood still although there was work.
+#[derive(Debug, Default)]
+struct Standstill(Option<(u64, Instant)>);
+
+impl Standstill {
+    fn length(&mut self, has_work: bool, count: u64, now: Instant) -> Duration {
+        let unchanged = self.0.filter(|(before, _)| *before == count);
+        self.0 = has_work.then(|| unchanged.unwrap_or((count, now)));
+        self.0.map_or(Duration::ZERO, |(_, since)| now - since)
+    }
+}
+
+/// A source goes on polling while its records are not acknowledged, so its commits are watched beside its steps.
+#[derive(Debug, Default)]
+struct Detector {
+    steps: Standstill,
+    commits: Standstill,
+}
+
+impl Detector {
+    /// The step in which the task is stalled.
+    fn look(&mut self, sample: Sample, timeout: Duration, now: Instant) -> Option<Step> {
+        let steps = self.steps.length(sample.step.is_some(), sample.advances, now);
+        let commits = self.commits.length(sample.has_uncommitted, sample.committed, now);
+        let is_overdue = commits >= timeout.saturating_add(sample.commit_interval);
+        sample.step.filter(|_| steps >= timeout).or(is_overdue.then_some(Step::Commit))
+    }
+}
+
+/// Reports when the task stalls and when it goes on, until it is dropped.
+pub(super) async fn watch(
+    progress: &Progress,
+    reporter: &Reporter,
+    timeout: Duration,
+) -> Infallible {
+    let mut detector = Detector::default();
+    loop {
+        tokio::time::sleep(timeout / SAMPLES_PER_TIMEOUT).await;
+        let step = detector.look(progress.sample(), timeout, Instant::now());
+        let note = step.map(|step| {
+            format!("stalled: no progress for {timeout:?} or more in {}", step.describe())
+        });
+        match (&note, progress.is_stalled()) {
+            (Some(note), false) => tracing::warn!(task = %reporter.id, "the task is {note}"),
+            (None, true) => tracing::info!(task = %reporter.id, "the task makes progress again"),
+            _ => {}
+        }
+        progress.set_stalled(note.is_some());
+        reporter.stalled(note).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_work_that_stands_still_is_a_stall() {
+        let (mut detector, start) = (Detector::default(), Instant::now());
+        let seconds = Duration::from_secs;
+        let idle = Sample { commit_interval: seconds(5), ..Sample::default() };
+        let putting = |advances| Sample { step: Some(Step::Put), advances, ..idle };
+        let waiting = |committed| Sample { has_uncommitted: true, committed, ..idle };
+        for (second, sample, stalled) in [
+            (0, idle, None),
+            (100, idle, None),
+            (101, putting(0), None),
+            (111, putting(0), Some(Step::Put)),
+            (112, putting(1), None),
+            (200, waiting(0), None),
+            (214, waiting(0), None),
+            (215, waiting(0), Some(Step::Commit)),
+            (216, waiting(1), None),
+        ] {
+            assert_eq!(
+                detector.look(sample, seconds(10), start + seconds(second)),
+                stalled,
+                "{second}"
+            );
+        }
+    }
+}

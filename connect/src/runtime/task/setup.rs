@@ -1,0 +1,93 @@
+//! What source and sink tasks alike are put together from.
+
+use std::sync::Arc;
+
+use client::{Producer, ProducerConfig};
+
+use super::TaskStart;
+use crate::api::{ConnectError, ConnectorContext};
+use crate::config::connector::{DLQ_CONTEXT_HEADERS, DLQ_REPLICATION_FACTOR, DLQ_TOPIC};
+use crate::config::{Config, ConfigProblem, Parsed};
+use crate::kafka::TopicSpec;
+use crate::runtime::conversion::Classes;
+use crate::runtime::converters::Converters;
+use crate::runtime::dead_letters::DeadLetters;
+use crate::runtime::overrides;
+use crate::runtime::reporter::Reporter;
+use crate::runtime::shared::Shared;
+use crate::runtime::supervision::Supervision;
+use crate::runtime::tolerance::{ErrorHandler, ErrorPolicy};
+use crate::transforms::Chain;
+
+/// A task that is about to run. The references in its configurations are resolved.
+pub(super) struct Setup<'a> {
+    pub(super) shared: &'a Shared,
+    pub(super) start: TaskStart,
+    /// What the connector's configuration says.
+    pub(super) parsed: Parsed,
+    pub(super) reporter: Reporter,
+    pub(super) supervision: Supervision,
+}
+
+impl Setup<'_> {
+    pub(super) fn connector_config(&self) -> &Config {
+        &self.start.spec.connector
+    }
+
+    pub(super) fn context(&self) -> ConnectorContext {
+        ConnectorContext::new(&self.start.id.connector, &self.shared.files_dir)
+    }
+
+    pub(super) fn chain(&self) -> Result<Chain, ConnectError> {
+        Chain::make(&self.shared.plugins, self.connector_config()).map_err(ConfigProblem::first)
+    }
+
+    pub(super) fn converters(
+        &self,
+        task_class: &str,
+    ) -> Result<(Converters, Classes), ConnectError> {
+        let Shared { plugins, settings, .. } = self.shared;
+        let converters = Converters::make(plugins, settings, self.connector_config())
+            .map_err(ConfigProblem::first)?;
+        let worker = |key: &str| settings.converter_class(key).to_owned();
+        Ok((converters, Classes::new(self.connector_config(), worker, task_class)))
+    }
+
+    /// Idempotent, acks=all: the client's defaults, which are Kafka Connect's too.
+    pub(super) fn producer_config(&self) -> Result<ProducerConfig, ConnectError> {
+        overrides::producer(&self.shared.settings.properties, self.connector_config())
+            .map_err(ConfigProblem::first)
+    }
+
+    /// `None` when the task is to stop before its dead-letter topic is there.
+    pub(super) async fn error_handler(&self) -> Result<Option<Arc<ErrorHandler>>, ConnectError> {
+        let dead_letters =
+            self.start.stop.run_until_cancelled(self.dead_letters()).await.transpose()?;
+        let (id, policy) = (self.start.id.clone(), ErrorPolicy::new(&self.parsed));
+        Ok(dead_letters.map(|dead_letters| Arc::new(ErrorHandler { id, policy, dead_letters })))
+    }
+
+    /// The dead-letter topic, created if it is not there.
+    async fn dead_letters(&self) -> Result<Option<DeadLetters>, ConnectError> {
+        let topic = self.parsed.text(DLQ_TOPIC).unwrap_or_default();
+        if topic.is_empty() {
+            return Ok(None);
+        }
+        let replicas = self.parsed.int(DLQ_REPLICATION_FACTOR).and_then(|n| i16::try_from(n).ok());
+        let spec = TopicSpec {
+            name: topic.to_owned(),
+            partitions: 1,
+            replication_factor: replicas.unwrap_or(-1),
+            configs: Default::default(),
+        };
+        spec.create_when_possible(&self.shared.client.admin())
+            .await
+            .map_err(|e| ConnectError::fatal(format!("cannot use the dead letter topic: {e}")))?;
+        let config = self.producer_config()?;
+        // This buffer is outside of the budget, so it is as small as it can be.
+        let config =
+            ProducerConfig { buffer_bytes: overrides::max_record_bytes(&config), ..config };
+        let producer = Producer::new(&self.shared.client, config);
+        Ok(Some(DeadLetters::new(producer, topic, self.parsed.is_true(DLQ_CONTEXT_HEADERS))))
+    }
+}

@@ -1,0 +1,64 @@
+//! Where an error occurred, and with which record.
+
+use crate::api::{RawRecord, TopicPartition};
+
+/// Where in a task an error occurred.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Stage {
+    KeyConverter,
+    ValueConverter,
+    HeaderConverter,
+    KafkaProduce,
+    TaskPut,
+}
+
+impl Stage {
+    /// Kafka's name, which the dead-letter headers carry.
+    pub fn name(self) -> &'static str {
+        match self {
+            Stage::KeyConverter => "KEY_CONVERTER",
+            Stage::ValueConverter => "VALUE_CONVERTER",
+            Stage::HeaderConverter => "HEADER_CONVERTER",
+            Stage::KafkaProduce => "KAFKA_PRODUCE",
+            Stage::TaskPut => "TASK_PUT",
+        }
+    }
+}
+
+/// The record that an error concerns, as far as it is known.
+#[derive(Clone, Copy, Debug)]
+pub struct Concerned<'a> {
+    pub stage: Stage,
+    /// The class of the converter or task that failed.
+    pub class: &'a str,
+    pub topic: &'a str,
+    /// Its partition, offset and bytes in Kafka; none for a record of a source.
+    pub consumed: Option<(&'a TopicPartition, i64, &'a RawRecord)>,
+    /// When it was written there, in milliseconds since 1970.
+    pub timestamp_ms: Option<i64>,
+}
+
+/// As [`Concerned`], at any of Kafka's stages.
+#[derive(Clone, Copy, Debug)]
+pub struct Incident<'a> {
+    pub(crate) stage: &'static str,
+    pub(crate) class: &'a str,
+    pub(crate) topic: &'a str,
+    pub(crate) consumed: Option<(&'a TopicPartition, i64, &'a RawRecord)>,
+    pub(crate) timestamp_ms: Option<i64>,
+}
+
+impl Incident<'_> {
+    /// Of a source's record that cannot be written to `topic`.
+    pub(crate) fn of_producer(topic: &str) -> Incident<'_> {
+        let (stage, class) =
+            (Stage::KafkaProduce.name(), "org.apache.kafka.connect.runtime.WorkerSourceTask");
+        Incident { stage, class, topic, consumed: None, timestamp_ms: None }
+    }
+}
+
+impl<'a> From<Concerned<'a>> for Incident<'a> {
+    fn from(Concerned { stage, class, topic, consumed, timestamp_ms }: Concerned<'a>) -> Self {
+        Incident { stage: stage.name(), class, topic, consumed, timestamp_ms }
+    }
+}

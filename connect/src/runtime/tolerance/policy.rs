@@ -1,0 +1,43 @@
+//! Whether errors are tolerated, and how long they are tried again.
+
+use std::time::Duration;
+
+use crate::config::Parsed;
+use crate::config::connector as keys;
+
+/// The configuration of error handling.
+#[derive(Clone, Debug)]
+pub struct ErrorPolicy {
+    pub tolerate: bool,
+    /// How long a retriable error is tried again; none is without end.
+    pub retry_timeout: Option<Duration>,
+    pub retry_delay_max: Duration,
+    pub log: bool,
+    pub log_details: bool,
+}
+
+/// The first pause before another attempt; each next is twice as long.
+const FIRST_RETRY_DELAY: Duration = Duration::from_millis(300);
+
+impl ErrorPolicy {
+    pub fn new(config: &Parsed) -> ErrorPolicy {
+        let millis = |key| config.int(key).and_then(|millis| u64::try_from(millis).ok());
+        ErrorPolicy {
+            tolerate: config.text(keys::ERRORS_TOLERANCE) == Some("all"),
+            retry_timeout: millis(keys::ERRORS_RETRY_TIMEOUT).map(Duration::from_millis),
+            retry_delay_max: Duration::from_millis(
+                millis(keys::ERRORS_RETRY_DELAY_MAX_MS).unwrap_or(60_000),
+            ),
+            log: config.is_true(keys::ERRORS_LOG_ENABLE),
+            log_details: config.is_true(keys::ERRORS_LOG_INCLUDE_MESSAGES),
+        }
+    }
+
+    /// The pause after `failed` attempts, of which the first began `elapsed` ago; none when the time is up.
+    pub fn delay(&self, failed: u32, elapsed: Duration) -> Option<Duration> {
+        let factor = 2u32.saturating_pow(failed.saturating_sub(1).min(20));
+        let delay = FIRST_RETRY_DELAY.saturating_mul(factor).min(self.retry_delay_max);
+        let over = self.retry_timeout.is_some_and(|timeout| elapsed + delay > timeout);
+        (!over).then_some(delay)
+    }
+}

@@ -1,0 +1,55 @@
+//! One budget for the buffers of many tasks.
+
+use client::Isolation::ReadCommitted;
+use connect::Idle;
+use serde_json::json;
+
+use super::{metric, until_stalled, values};
+use crate::support::eventually;
+
+const BUDGET: usize = 16 << 20;
+const TASKS: usize = 100;
+const RECORDS: usize = 30;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_hundred_tasks_stay_within_the_budget_and_finish_beside_one_that_is_stuck() {
+    let mut platform = super::start(&[
+        ("tasks.buffer.memory", &BUDGET.to_string()),
+        ("task.stall.timeout.ms", "1000"),
+        ("task.shutdown.graceful.timeout.ms", "1000"),
+    ])
+    .await;
+    let held = || async { metric(&platform, "task_buffer_bytes").await.unwrap() };
+    // It has records without end, and its producer sends none of them.
+    let stuck = json!({
+        "connector.class": "Numbers", "topic": "stuck", "count": "1000000000", "width": "10000",
+        "producer.override.linger.ms": "3600000", "producer.override.batch.size": "1000000000",
+    });
+    platform.create("stuck", stuck).await;
+    eventually("the stuck task fills its share", || async {
+        let held = held().await;
+        if held > BUDGET / 2 - 20_000 { Ok(()) } else { Err(held.to_string()) }
+    })
+    .await;
+    until_stalled(&platform, "stuck", true).await;
+    let of_stuck = held().await;
+    assert!(of_stuck <= BUDGET / 2, "{of_stuck}");
+
+    // Together they have twice the budget to write, and their producers hold on to it for a while.
+    let many = json!({
+        "connector.class": "Numbers", "topic": "t", "count": RECORDS.to_string(), "width": "10000", "tasks.max": TASKS.to_string(),
+        "producer.override.linger.ms": "200", "producer.override.batch.size": "500000",
+    });
+    platform.create("many", many).await;
+    eventually("all tasks finish", || async {
+        let held = held().await;
+        assert!(held <= BUDGET + TASKS * (64 << 10), "{held}");
+        match platform.herder().idle("many").await.unwrap() {
+            Idle::Idle if held == of_stuck => Ok(()),
+            other => Err(format!("{other:?} with {held} bytes")),
+        }
+    })
+    .await;
+    assert_eq!(values(&platform, "t", ReadCommitted).await.len(), TASKS * RECORDS);
+    platform.stop_worker().await;
+}

@@ -1,0 +1,135 @@
+//! Source tasks that write in transactions.
+
+use client::Isolation::{ReadCommitted, ReadUncommitted};
+use connect::runtime::fencing::fence_tasks;
+use serde_json::{Value, json};
+
+use super::host::{Host, NAME, Owner, Task};
+use super::{numbers, values};
+use crate::support::{append, eventually};
+
+/// With the boundary `interval` it commits only when it pauses or stops.
+fn file_source(boundary: &str) -> Value {
+    json!({
+        "connector.class": "FileStreamSource", "file": "in.txt", "topic": "t", "batch.size": "7",
+        "exactly.once.support": "required", "transaction.boundary": boundary,
+    })
+}
+
+fn write_lines(host: &Host, range: std::ops::Range<usize>) {
+    append(&host.platform.file("in.txt"), &(numbers(range).join("\n") + "\n"));
+}
+
+async fn until_written(host: &Host, count: usize) {
+    eventually("uncommitted records", || async {
+        let written = values(&host.platform, "t", ReadUncommitted).await.len();
+        if written == count { Ok(()) } else { Err(written.to_string()) }
+    })
+    .await;
+}
+
+/// A task that has committed the lines below 20, and has those below 50 in an open transaction.
+async fn with_open_transaction(host: &Host) -> Task {
+    write_lines(host, 0..20);
+    let first = host.run(&file_source("poll"));
+    first.until_committed().await;
+    first.stop().await;
+    write_lines(host, 20..50);
+    let second = host.run(&file_source("interval"));
+    until_written(host, 50).await;
+    second
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_task_that_is_killed_between_its_records_and_their_commit_repeats_nothing() {
+    let host = Host::start().await;
+    with_open_transaction(&host).await.kill().await;
+    let successor = host.run(&file_source("poll"));
+    successor.until_committed().await;
+    assert_eq!(values(&host.platform, "t", ReadCommitted).await, numbers(0..50));
+    assert_eq!(values(&host.platform, "t", ReadUncommitted).await.len(), 80);
+    successor.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_zombie_cannot_commit_after_its_successor_has_started() {
+    let host = Host::start().await;
+    let zombie = with_open_transaction(&host).await;
+    let successor = host.run(&file_source("poll"));
+    successor.until_committed().await;
+    zombie.pause.send_replace(true);
+    let trace = zombie.ended().await.unwrap();
+    assert!(trace.contains("the transaction has failed"), "{trace}");
+    assert_eq!(values(&host.platform, "t", ReadCommitted).await, numbers(0..50));
+    successor.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_leader_fences_a_task_that_has_no_successor() {
+    let host = Host::start().await;
+    let zombie = with_open_transaction(&host).await;
+    let before = host.offset().await;
+    fence_tasks(&host.shared.client, "connect-cluster", NAME, 3).await.unwrap();
+    write_lines(&host, 50..60);
+    assert!(zombie.ended().await.is_some());
+    assert_eq!(values(&host.platform, "t", ReadCommitted).await, numbers(0..20));
+    assert_eq!(host.offset().await, before);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_task_commits_its_interval_when_it_stops_and_one_of_old_configs_writes_nothing() {
+    let host = Host::start().await;
+    with_open_transaction(&host).await.stop().await;
+    write_lines(&host, 50..60);
+    let outdated = Owner { has_newer_configs: true, ..Owner::default() };
+    let trace = host.run_for(outdated, &file_source("poll")).ended().await.unwrap();
+    assert!(trace.contains("newer task configurations"), "{trace}");
+    assert_eq!(values(&host.platform, "t", ReadCommitted).await, numbers(0..50));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_connector_commits_and_aborts_its_own_transactions() {
+    let host = Host::start().await;
+    let task = host.run(&json!({
+        "connector.class": "Numbers", "topic": "t", "count": "45", "transaction.boundary": "connector",
+        "record.2": "commit", "record.12": "abort", "poll.15": "commit", "poll.25": "abort", "record.32": "commit",
+    }));
+    until_written(&host, 45).await;
+    // It has not ended the last one, so that is aborted.
+    task.stop().await;
+    let committed = [numbers(0..3), numbers(13..20), numbers(30..33)].concat();
+    assert_eq!(values(&host.platform, "t", ReadCommitted).await, committed);
+    let offsets = [3, 13, 20, 30, 33].map(|next| json!({ "next": next }).to_string());
+    assert_eq!(values(&host.platform, "offsets", ReadCommitted).await, offsets);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_the_connector_or_the_worker_cannot_do_is_refused() {
+    let host = Host::start().await;
+    let undeclared = json!({ "connector.class": "Numbers", "exactly.once.support": "REQUIRED" });
+    let mut too_long = file_source("interval");
+    too_long["producer.override.transaction.timeout.ms"] = json!("1000");
+    for (config, cause) in [
+        (undeclared, "does not declare"),
+        (file_source("connector"), "does not end transactions itself"),
+        (too_long, "less than the producer's transaction.timeout.ms"),
+    ] {
+        let trace = host.run(&config).ended().await.unwrap();
+        assert!(trace.contains(cause), "{trace}");
+    }
+    let mut platform = super::start(&[]).await;
+    let (status, answer) = platform.put("/connectors/a/config", Some(file_source("poll"))).await;
+    assert!(status == 400 && answer.to_string().contains("support=enabled"), "{answer}");
+    platform.stop_worker().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sink_that_its_worker_has_lost_neither_flushes_nor_commits() {
+    let host = Host::start().await;
+    host.platform.produce("t", &[Some("one")]).await;
+    let task = host.run(&json!({ "connector.class": "Gate", "topics": "t" }));
+    host.platform.until_lines("calls", &["put"]).await;
+    task.kill().await;
+    assert_eq!(std::fs::read_to_string(host.platform.file("calls")).unwrap(), "put\n");
+    assert!(host.shared.client.admin().committed_offsets("connect-a").await.unwrap().is_empty());
+}

@@ -1,0 +1,93 @@
+//! The runtime of tasks against a real broker.
+
+mod budget;
+mod exactly_once;
+mod host;
+mod offset_topics;
+mod plugins;
+mod source_letters;
+mod stalls;
+
+use std::ops::Range;
+
+use client::{
+    AutoOffsetReset, Consumer, ConsumerConfig, ConsumerRecord, Isolation, OffsetSpec,
+    TopicPartition,
+};
+
+use crate::support::{Platform, eventually};
+
+/// A worker that has the plugins of these tests.
+async fn start(properties: &[(&str, &str)]) -> Platform {
+    let mut platform = Platform::without_worker().await;
+    let mut config = platform.worker_config();
+    config.plugins.add(plugins::all());
+    config.properties.extend(properties.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())));
+    platform.start_worker_with(config).await;
+    platform
+}
+
+/// Everything that partition 0 of a topic holds now. Committed records are read beyond the end of open transactions.
+pub(crate) async fn read(
+    platform: &Platform,
+    topic: &'static str,
+    isolation: Isolation,
+) -> Vec<ConsumerRecord> {
+    let (client, partition) = (platform.client(), TopicPartition::new(topic, 0));
+    let end = eventually(topic, || async {
+        let mut ends =
+            client.admin().list_offsets(&[(partition.clone(), OffsetSpec::Latest)]).await;
+        ends.remove(0).1.map(|end| end.offset).map_err(|error| error.to_string())
+    })
+    .await;
+    let config = ConsumerConfig {
+        auto_offset_reset: AutoOffsetReset::Earliest,
+        isolation,
+        max_poll_records: 100_000,
+        ..ConsumerConfig::default()
+    };
+    let consumer = Consumer::new(&client, config);
+    consumer.assign(vec![partition.clone()]);
+    let records = parking_lot::Mutex::new(Vec::new());
+    eventually(topic, || async {
+        let polled = consumer.poll(std::time::Duration::from_millis(20)).await.unwrap();
+        records.lock().extend(polled);
+        let position = consumer.position(&partition);
+        if position >= Some(end) { Ok(()) } else { Err(format!("at {position:?} of {end}")) }
+    })
+    .await;
+    consumer.close().await;
+    records.into_inner()
+}
+
+pub(crate) async fn values(
+    platform: &Platform,
+    topic: &'static str,
+    isolation: Isolation,
+) -> Vec<String> {
+    let text = |record: ConsumerRecord| String::from_utf8(record.value.unwrap().to_vec()).unwrap();
+    read(platform, topic, isolation).await.into_iter().map(text).collect()
+}
+
+pub(crate) fn numbers(range: Range<usize>) -> Vec<String> {
+    range.map(|number| number.to_string()).collect()
+}
+
+/// The value of one of the worker's metrics, which is named with its labels.
+async fn metric(platform: &Platform, name: &str) -> Option<usize> {
+    let text = reqwest::get(platform.url("/metrics")).await.unwrap().text().await.unwrap();
+    let name = format!("vltava_connect_{name} ");
+    text.lines().find_map(|line| line.strip_prefix(&name)?.parse().ok())
+}
+
+/// Waits until the first task of a connector is stalled or not, in its status and in the metric. Returns its status.
+async fn until_stalled(platform: &Platform, name: &str, is_stalled: bool) -> serde_json::Value {
+    eventually(name, || async {
+        let status = platform.get(&format!("/connectors/{name}/tasks/0/status")).await.1;
+        let count = metric(platform, &format!("stalled_tasks{{connector=\"{name}\"}}")).await;
+        let is_shown = status["message"].as_str().is_some_and(|note| note.starts_with("stalled"));
+        let agrees = is_shown == is_stalled && count == Some(is_stalled.into());
+        if agrees { Ok(status) } else { Err(format!("{status} {count:?}")) }
+    })
+    .await
+}

@@ -1,0 +1,81 @@
+//! Offsets in transactions, and in a connector's own topic.
+
+use client::Isolation::ReadCommitted;
+use client::{ProducerConfig, ProducerRecord, TransactionConfig, TransactionalProducer};
+use connect::config::Config;
+use connect::runtime::source_offsets;
+use reqwest::Method;
+use serde_json::json;
+
+use super::host::{Host, NAME};
+use super::{numbers, values};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn offsets_are_read_beyond_an_open_transaction_and_not_from_an_aborted_one() {
+    let host = Host::start().await;
+    let offset = |task: u32, next: u32| {
+        ProducerRecord::new("offsets", json!({ "next": next }).to_string())
+            .with_key(json!([NAME, { "task": task }]).to_string())
+    };
+    let other = TransactionalProducer::new(
+        &host.shared.client,
+        ProducerConfig::default(),
+        TransactionConfig::new("other"),
+    );
+    other.init_transactions().await.unwrap();
+    other.begin_transaction().await.unwrap();
+    other.send(offset(1, 99)).await.unwrap().await.unwrap();
+    // No reader of committed records sees this one before that transaction has ended.
+    host.shared.producer.send(offset(0, 5)).await.unwrap().await.unwrap();
+    let abort = async {
+        // Long enough for a reader that does not wait to be through.
+        tokio::time::sleep(std::time::Duration::from_millis(200)).await;
+        other.abort_transaction().await.unwrap();
+    };
+    assert_eq!(tokio::join!(host.offset(), abort).0, json!({ "next": 5 }));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_exactly_once_source_moves_to_its_own_topic_and_back_and_is_reset() {
+    let host = Host::start().await;
+    for (count, topic) in [(15, "offsets"), (30, "own"), (45, "offsets")] {
+        let task = host.run(&json!({
+            "connector.class": "Numbers", "topic": "t", "count": count.to_string(), "offsets.storage.topic": topic,
+        }));
+        task.until_committed().await;
+        task.stop().await;
+    }
+    assert_eq!(values(&host.platform, "t", ReadCommitted).await, numbers(0..45));
+
+    let config = Config::from([("offsets.storage.topic".to_owned(), "own".to_owned())]);
+    let store = source_offsets::store(&host.shared, NAME, &config).await.unwrap();
+    let (partition, offset) = store.all(NAME).remove(0);
+    assert_eq!(offset["next"], 30, "its own topic counts first");
+    source_offsets::alter(&host.shared, &store, NAME, vec![(partition, None)]).await.unwrap();
+    store.refresh().await.unwrap();
+    assert_eq!(store.all(NAME), []);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn offsets_in_a_connectors_own_topic_are_shown_altered_and_reset() {
+    let mut platform = super::start(&[]).await;
+    let config = json!({ "connector.class": "Numbers", "topic": "t", "count": "10", "offsets.storage.topic": "own" });
+    platform.create("a", config).await;
+    platform.until_idle("a").await;
+    let at = |next: u32| json!({ "offsets": [{ "partition": { "task": 0 }, "offset": { "next": next } }] });
+    let path = "/connectors/a/offsets";
+    assert_eq!(platform.get(path).await.1, at(10));
+    for (method, body, shown) in
+        [(Method::PATCH, Some(at(7)), at(7)), (Method::DELETE, None, json!({ "offsets": [] }))]
+    {
+        platform.put("/connectors/a/stop", None).await;
+        platform.until_state("a", None, "STOPPED").await;
+        assert_eq!(platform.request(method, path, body).await.0, 200);
+        assert_eq!(platform.get(path).await.1, shown);
+        platform.put("/connectors/a/resume", None).await;
+        platform.until_idle("a").await;
+    }
+    let written = [numbers(0..10), numbers(7..10), numbers(0..10)].concat();
+    assert_eq!(values(&platform, "t", ReadCommitted).await, written);
+    platform.stop_worker().await;
+}

@@ -1,0 +1,94 @@
+//! Records of a source that a transformation or a converter refuses.
+
+use client::Isolation::ReadCommitted;
+use client::{ConfigOp, ConsumerRecord, NewTopic};
+use serde_json::{Value, json};
+
+use super::host::Host;
+use super::{read, values};
+use crate::support::append;
+
+/// The example of the manual. It takes lines that are numbers.
+fn source() -> Value {
+    let (_, example) = include_str!("../../../../docs/connect.md").split_once("```json\n").unwrap();
+    serde_json::from_str(example.split_once("```").unwrap().0).unwrap()
+}
+
+fn header(letter: &ConsumerRecord, name: &str) -> String {
+    let name = format!("__connect.errors.{name}");
+    let (_, value) = letter.headers.iter().find(|(header, _)| *header == name.as_str()).unwrap();
+    String::from_utf8(value.clone().unwrap().to_vec()).unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_offset_is_committed_only_after_its_letter_is_written() {
+    let mut platform = super::start(&[]).await;
+    let admin = platform.client().admin();
+    admin
+        .create_topics(vec![NewTopic::new("broken").with_config("max.message.bytes", "1")])
+        .await
+        .unwrap();
+    append(&platform.file("in.txt"), "two\n3\n");
+    platform.create("a", source()).await;
+    let task = platform.until_state("a", Some(0), "FAILED").await;
+    assert!(task["trace"].as_str().unwrap().contains("dead letter topic broken"), "{task}");
+    assert_eq!(platform.get("/connectors/a/offsets").await.1, json!({ "offsets": [] }));
+
+    admin
+        .alter_topic_configs("broken", vec![("max.message.bytes".to_owned(), ConfigOp::Delete)])
+        .await
+        .unwrap();
+    platform.request(reqwest::Method::POST, "/connectors/a/tasks/0/restart", None).await;
+    let letter = platform.records("broken", 1).await.remove(0);
+    assert_eq!(letter.value.as_deref(), Some(&b"two"[..]));
+    assert_eq!(header(&letter, "stage"), "TRANSFORMATION");
+    assert_eq!(header(&letter, "topic"), "numbers");
+    assert_eq!(header(&letter, "source.partition"), r#"{"filename":"in.txt"}"#);
+    assert!(header(&letter, "source.offset").contains(r#""position":4"#));
+    platform.until_idle("a").await;
+    platform.stop_worker().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn letters_are_part_of_the_transaction_also_that_of_a_record_that_is_too_large() {
+    let host = Host::start().await;
+    append(&host.platform.file("in.txt"), &format!("1\ntwo\n{}\n4\n", "x".repeat(5000)));
+    let mut config = source();
+    config["producer.override.max.request.size"] = json!("4000");
+    config["transaction.boundary"] = json!("interval");
+    let killed = host.run(&config);
+    host.platform.records("broken", 2).await;
+    killed.kill().await;
+    config["transaction.boundary"] = json!("poll");
+    let task = host.run(&config);
+    task.until_committed().await;
+    task.stop().await;
+    assert_eq!(values(&host.platform, "numbers", ReadCommitted).await, ["1", "4"]);
+    assert_eq!(values(&host.platform, "broken", ReadCommitted).await, ["two", ""]);
+    assert!(
+        header(&read(&host.platform, "broken", ReadCommitted).await[1], "left.out")
+            .contains("4000")
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_record_that_the_converter_refuses_gets_a_letter_and_one_that_is_filtered_out_gets_none()
+{
+    let mut platform = super::start(&[]).await;
+    append(&platform.file("in.txt"), "1\n");
+    for (name, key, value) in [
+        ("refused", "value.converter", "ByteArray"),
+        ("filtered", "transforms.number.type", "Filter"),
+    ] {
+        let mut config = source();
+        config[key] = json!(value);
+        platform.create(name, config).await;
+        platform.until_idle(name).await;
+    }
+    let letters = read(&platform, "broken", ReadCommitted).await;
+    assert_eq!(
+        letters.iter().map(|letter| header(letter, "stage")).collect::<Vec<_>>(),
+        ["VALUE_CONVERTER"]
+    );
+    platform.stop_worker().await;
+}

@@ -1,0 +1,47 @@
+//! Tasks that have work and make no progress.
+
+use serde_json::json;
+
+use super::until_stalled;
+use crate::support::append;
+
+const IMPATIENT: [(&str, &str); 1] = [("task.stall.timeout.ms", "300")];
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sink_that_takes_nothing_is_stalled_until_it_does() {
+    let mut platform = super::start(&IMPATIENT).await;
+    append(&platform.file("closed"), "");
+    platform.produce("t", &[Some("one")]).await;
+    platform.create("a", json!({ "connector.class": "Gate", "topics": "t" })).await;
+    crate::support::eventually("the stall has its cause", || async {
+        let status = until_stalled(&platform, "a", true).await;
+        let has_cause =
+            status["message"].as_str().unwrap().contains("to the sink; the gate is closed");
+        if has_cause && status["state"] == "RUNNING" { Ok(()) } else { Err(status.to_string()) }
+    })
+    .await;
+    std::fs::remove_file(platform.file("closed")).unwrap();
+    until_stalled(&platform, "a", false).await;
+    platform.until_idle("a").await;
+    platform.stop_worker().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_source_is_stalled_while_its_records_are_not_acknowledged() {
+    let mut platform = super::start(&IMPATIENT).await;
+    append(&platform.file("in.txt"), "one\n");
+    platform
+        .create(
+            "a",
+            json!({ "connector.class": "FileStreamSource", "file": "in.txt", "topic": "t" }),
+        )
+        .await;
+    platform.until_idle("a").await;
+    platform.stop_broker().await;
+    append(&platform.file("in.txt"), "two\n");
+    assert_eq!(until_stalled(&platform, "a", true).await["state"], "RUNNING");
+    platform.start_broker().await;
+    until_stalled(&platform, "a", false).await;
+    platform.until_idle("a").await;
+    platform.stop_worker().await;
+}
