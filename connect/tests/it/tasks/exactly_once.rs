@@ -71,6 +71,8 @@ async fn the_leader_fences_a_task_that_has_no_successor() {
     let before = host.offset().await;
     fence_tasks(&host.shared.client, "connect-cluster", NAME, 3).await.unwrap();
     write_lines(&host, 50..60);
+    // A pause makes it commit.
+    zombie.pause.send_replace(true);
     assert!(zombie.ended().await.is_some());
     assert_eq!(values(&host.platform, "t", ReadCommitted).await, numbers(0..20));
     assert_eq!(host.offset().await, before);
@@ -94,7 +96,12 @@ async fn a_connector_commits_and_aborts_its_own_transactions() {
         "connector.class": "Numbers", "topic": "t", "count": "45", "transaction.boundary": "connector",
         "record.2": "commit", "record.12": "abort", "poll.15": "commit", "poll.25": "abort", "record.32": "commit",
     }));
-    until_written(&host, 45).await;
+    // Not by their number: an abort drops records that are not sent yet.
+    eventually("the last record", || async {
+        let last = values(&host.platform, "t", ReadUncommitted).await.pop();
+        if last.as_deref() == Some("44") { Ok(()) } else { Err(format!("{last:?}")) }
+    })
+    .await;
     // It has not ended the last one, so that is aborted.
     task.stop().await;
     let committed = [numbers(0..3), numbers(13..20), numbers(30..33)].concat();

@@ -20,6 +20,9 @@ use tokio_util::sync::CancellationToken;
 
 use crate::support::{Platform, eventually};
 
+/// How long a task may take to end.
+const PATIENCE: std::time::Duration = std::time::Duration::from_secs(60);
+
 /// The name of the connector of all these tasks.
 pub(super) const NAME: &str = "a";
 
@@ -115,7 +118,7 @@ impl Task {
     /// Waits for the task's end. Returns its trace if it has failed.
     pub(super) async fn ended(mut self) -> Option<String> {
         loop {
-            match self.reported.recv().await.unwrap() {
+            match tokio::time::timeout(PATIENCE, self.reported.recv()).await.unwrap().unwrap() {
                 Message::Event(Event::TaskStopped { .. }) => return None,
                 Message::Event(Event::TaskFailed { trace, .. }) => return Some(trace),
                 _ => {}
