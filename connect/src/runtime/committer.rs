@@ -109,7 +109,7 @@ impl Committer {
                     return Err(End::Abandoned);
                 }
                 Err(error) => {
-                    self.errors.not_produced(&record.topic, &error).map_err(End::Failed)?
+                    self.errors.not_produced(&record.topic, &error).map_err(End::Failed)?;
                 }
             }
         }
