@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::herder::cluster::{Peers, Role, SessionKeys};
+use crate::herder::cluster::{Peers, Role, SessionKeys, TaskCounts};
 use crate::herder::config_record::ConfigRecord;
 use crate::herder::executor::{Executor, MAX_WAITING_EVENTS, Message, Shared};
 use crate::herder::machine::{Event, Machine};
@@ -44,6 +44,7 @@ pub(crate) struct Assembly {
     messages: mpsc::Receiver<Message>,
     levels: Follower,
     keys: SessionKeys,
+    task_counts: TaskCounts,
 }
 
 /// A herder whose executor runs. It takes requests once the worker's phase is `Started` with `worker`.
@@ -57,14 +58,15 @@ impl Assembly {
     /// With [`Machine::new`] and the default role, the worker leads and runs everything.
     pub(crate) fn new(machine: Machine, role: Role) -> Assembly {
         let (events, messages) = mpsc::channel(MAX_WAITING_EVENTS);
-        let (skipped, levels, keys) = Default::default();
-        Assembly { skipped, machine, role, events, messages, levels, keys }
+        let (skipped, levels, keys, task_counts) = Default::default();
+        Assembly { skipped, machine, role, events, messages, levels, keys, task_counts }
     }
 
     pub(crate) fn config_reader(&self, topic: &str) -> Reader {
         let (levels, keys) = (self.levels.clone(), self.keys.clone());
-        let skipped = self.skipped.of(topic);
+        let (skipped, task_counts) = (self.skipped.of(topic), self.task_counts.clone());
         self.reader(move |record| {
+            task_counts.observe(record);
             if levels.take(record) || keys.take(record) {
                 return None;
             }
@@ -126,6 +128,8 @@ impl Assembly {
             writing_tasks: tokio::sync::Mutex::new(()),
             role: watch::Sender::new(self.role),
             peers: Peers::new(self.keys),
+            task_counts: self.task_counts,
+            leader_producer: Default::default(),
             skipped: self.skipped,
             cluster_id: stores.cluster_id,
         });

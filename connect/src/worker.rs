@@ -118,8 +118,10 @@ impl Worker {
         config: WorkerConfig,
         live: impl FnOnce(Life, CancellationToken) -> F,
     ) -> Result<WorkerHandle, StartError> {
-        let settings = WorkerSettings::with_providers(&config.plugins, config.properties.clone())
-            .map_err(StartError::Properties)?;
+        let mut settings =
+            WorkerSettings::with_providers(&config.plugins, config.properties.clone())
+                .map_err(StartError::Properties)?;
+        settings.tasks.group_id.clone_from(&config.group_id);
         let client_config = ClientConfig::new(&config.bootstrap).with_client_id("connect");
         client_config.validate()?;
         let address = config.rest_listen;

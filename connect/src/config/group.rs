@@ -2,8 +2,10 @@
 
 use connect_group::Protocol;
 
+use super::connector::is_word;
 use super::def::{ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 use super::{ConfigProblem, Parsed};
+use crate::runtime::settings::EXACTLY_ONCE;
 
 const PROTOCOL: &str = "connect.protocol";
 const SESSION_TIMEOUT_MS: &str = "session.timeout.ms";
@@ -72,6 +74,8 @@ pub(crate) struct GroupSettings {
     pub(crate) max_delay_ms: u32,
     pub(crate) sync_timeout_ms: u32,
     pub(crate) key_ttl_ms: u64,
+    /// Whether the leader writes the config topic in transactions, as exactly-once sources need it to.
+    pub(crate) fences_leaders: bool,
 }
 
 impl GroupSettings {
@@ -91,6 +95,7 @@ impl GroupSettings {
             max_delay_ms: millis(MAX_DELAY_MS),
             sync_timeout_ms: millis(SYNC_TIMEOUT_MS),
             key_ttl_ms: millis(KEY_TTL_MS).into(),
+            fences_leaders: !is_word(parsed, EXACTLY_ONCE, "disabled"),
         };
         if settings.heartbeat_interval_ms > settings.session_timeout_ms / 2 {
             return refuse(HEARTBEAT_INTERVAL_MS, "must be at most half of session.timeout.ms");

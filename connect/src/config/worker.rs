@@ -9,7 +9,7 @@ use super::group::{GroupSettings, group_def};
 use super::{Config, ConfigProblem, Parsed};
 use crate::plugins::Plugins;
 use crate::providers::{PROVIDERS, Providers, Resolved};
-use crate::runtime::settings::{EXACTLY_ONCE, TaskSettings, task_def};
+use crate::runtime::settings::{TaskSettings, task_def};
 
 const OFFSET_FLUSH_INTERVAL_MS: &str = "offset.flush.interval.ms";
 const GRACEFUL_TIMEOUT_MS: &str = "task.shutdown.graceful.timeout.ms";
@@ -177,10 +177,6 @@ impl WorkerSettings {
         let (providers, Resolved { config, hidden }) = Providers::of_worker(plugins, properties)?;
         let settings =
             WorkerSettings::new(config).map_err(|problems| hidden.in_problems(problems))?;
-        if settings.tasks.exactly_once {
-            let why = "this worker's leader does not fence the producers of earlier tasks yet";
-            return Err(vec![ConfigProblem::invalid(EXACTLY_ONCE, why)]);
-        }
         Ok(WorkerSettings { providers, ..settings })
     }
 

@@ -33,7 +33,7 @@ pub struct ConfigRecordError {
 
 const CONNECTOR: &str = "connector-";
 const TASK: &str = "task-";
-const COMMIT: &str = "commit-";
+pub(super) const COMMIT: &str = "commit-";
 const TARGET_STATE: &str = "target-state-";
 const RESTART: &str = "restart-connector-";
 

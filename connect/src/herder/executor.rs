@@ -11,7 +11,7 @@ use protocol::Str;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
-use super::cluster::{Forward, Lease, Owner};
+use super::cluster::{Forward, Owner};
 use super::config_record::ConfigRecord;
 use super::connector_run::{ConnectorHandle, run_connector};
 use super::machine::{Command, Epoch, Event, Machine};
@@ -22,7 +22,7 @@ use super::status_record::StatusRecord;
 use crate::kafka::TopicLog;
 use crate::runtime::progress::Progress;
 pub use crate::runtime::shared::Shared;
-use crate::runtime::task::{TaskStart, supervise_for};
+use crate::runtime::task::{TaskStart, supervise, supervise_for};
 
 /// Events that may wait for the executor; who sends more waits.
 pub const MAX_WAITING_EVENTS: usize = 1024;
@@ -213,9 +213,12 @@ impl Executor {
                 self.tasks.insert(id.clone(), TaskHandle { epoch, stop: stop.clone(), paused });
                 let events = self.events.clone();
                 let start = TaskStart { id, epoch, spec, paused: pauses, stop, progress, events };
-                let lease = self.worker.as_ref().map(|worker| worker.role.borrow().lease.clone());
-                let owner = Arc::new(Owner { lease: lease.unwrap_or(Lease::Unlimited) });
-                tokio::spawn(supervise_for(owner, Arc::clone(&self.shared), start));
+                let shared = Arc::clone(&self.shared);
+                match self.worker.as_ref().map(|worker| Owner::new(worker, &start.id, &start.spec))
+                {
+                    Some(owner) => tokio::spawn(supervise_for(Arc::new(owner), shared, start)),
+                    None => tokio::spawn(supervise(shared, start)),
+                };
             }
             Command::StopTask { id, epoch } => {
                 if let Some(handle) = self.tasks.get(&id).filter(|handle| handle.epoch == epoch) {

@@ -98,6 +98,9 @@ impl Herder {
                 let offsets: Vec<_> =
                     offsets.into_iter().map(|one| (one.partition, one.offset)).collect();
                 source.alter_offsets(&config, &offsets).map_err(refused)?;
+                if self.settings.tasks.exactly_once {
+                    started.fence_earlier_tasks(name, self.forward).await?;
+                }
                 let store = source_offsets::store(&started.shared, name, &config).await?;
                 Ok(source_offsets::alter(&started.shared, &store, name, offsets).await?)
             }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
 
-use super::cluster::{Forward, Peers, Request, Role};
+use super::cluster::{Forward, LeaderProducer, Peers, Request, Role, TaskCounts};
 use super::config_state::ConnectorEntry;
 use super::error::HerderError;
 use super::executor::{Message, ProgressMap, Shared};
@@ -35,6 +35,8 @@ pub(crate) struct Started {
     pub writing_tasks: tokio::sync::Mutex<()>,
     pub role: watch::Sender<Role>,
     pub peers: Peers,
+    pub task_counts: TaskCounts,
+    pub leader_producer: LeaderProducer,
     pub skipped: Skipped,
     pub cluster_id: String,
 }

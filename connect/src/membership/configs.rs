@@ -45,6 +45,7 @@ impl Shared {
         let limit =
             Duration::from_millis(self.worker.shared.settings.group().sync_timeout_ms.into());
         let prepared = async {
+            self.worker.fence_last_leader().await?;
             if self.has_peers() {
                 self.worker.renew_session_key().await?;
             }

@@ -62,6 +62,18 @@ pub(super) async fn put_task_configs(
     Ok(StatusCode::NO_CONTENT)
 }
 
+/// An exactly-once source task has the producers of earlier ones fenced before it starts.
+pub(super) async fn fence(
+    Forwarding(herder): Forwarding,
+    Path(name): Path<String>,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<StatusCode, RestError> {
+    check_signature(&herder, &headers, &body)?;
+    herder.started()?.fence_earlier_tasks(&name, herder.forward).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
 /// What a source task on this worker has left to do; null if nothing. Not in Kafka.
 pub(super) async fn progress(
     Forwarding(herder): Forwarding,

@@ -56,6 +56,7 @@ fn connectors() -> Router<Herder> {
         .route("/connectors/{name}/tasks-config", get(connectors::tasks_config))
         .route("/connectors/{name}/tasks/{task}/status", get(connectors::task_status))
         .route("/connectors/{name}/tasks/{task}/restart", post(connectors::restart_task))
+        .route("/connectors/{name}/fence", put(internal::fence))
         .route("/connectors/{name}/restart", post(connectors::restart))
         .route("/connectors/{name}/pause", put(connectors::pause))
         .route("/connectors/{name}/resume", put(connectors::resume))

@@ -1,15 +1,31 @@
 //! What a running task asks its worker.
 
+use std::sync::Arc;
+
 use futures_util::future::BoxFuture;
 
-use super::Lease;
+use super::{Forward, Lease};
 use crate::api::ConnectError;
+use crate::herder::machine::TaskSpec;
+use crate::herder::service::Started;
+use crate::herder::{HerderError, TaskId};
 use crate::runtime::owner::TaskOwner;
 
 /// The worker's side of one run of a task.
 #[derive(Debug)]
 pub(crate) struct Owner {
-    pub(crate) lease: Lease,
+    worker: Arc<Started>,
+    /// The one that the worker had when the run began.
+    lease: Lease,
+    id: TaskId,
+    spec: TaskSpec,
+}
+
+impl Owner {
+    pub(crate) fn new(worker: &Arc<Started>, id: &TaskId, spec: &TaskSpec) -> Owner {
+        let lease = worker.role.borrow().lease.clone();
+        Owner { worker: Arc::clone(worker), lease, id: id.clone(), spec: spec.clone() }
+    }
 }
 
 impl TaskOwner for Owner {
@@ -18,10 +34,22 @@ impl TaskOwner for Owner {
     }
 
     fn fence_predecessors(&self) -> BoxFuture<'_, Result<(), ConnectError>> {
-        Box::pin(async { Err(ConnectError::fatal("this worker does not fence source tasks")) })
+        Box::pin(async {
+            let fenced = self.worker.fence_earlier_tasks(&self.id.connector, Forward::Twice).await;
+            fenced.map_err(not_fenced)
+        })
     }
 
     fn configs_are_current(&self) -> BoxFuture<'_, Result<bool, ConnectError>> {
-        Box::pin(async { Err(ConnectError::fatal("this worker does not fence source tasks")) })
+        Box::pin(async {
+            self.worker.read_configs().await.map_err(not_fenced)?;
+            let is_fenced = self.worker.task_counts.of(&self.id.connector).is_current;
+            let wanted = self.worker.machine.lock().wanted_task(&self.id);
+            Ok(is_fenced && wanted.is_some_and(|(spec, _)| spec == self.spec))
+        })
     }
+}
+
+fn not_fenced(error: HerderError) -> ConnectError {
+    ConnectError::retriable(format!("cannot fence the connector's earlier tasks: {error}"))
 }

@@ -31,10 +31,21 @@ impl Started {
 
     /// Writes records to the config topic as the leader, and returns when the machine has taken them in.
     pub(crate) async fn write(&self, records: &[ConfigRecord]) -> Result<(), HerderError> {
+        self.write_as_leader(records.iter().map(ConfigRecord::encode).collect()).await
+    }
+
+    pub(super) async fn write_as_leader(
+        &self,
+        records: Vec<(String, Option<String>)>,
+    ) -> Result<(), HerderError> {
         if !self.role.borrow().leads() {
             return Err(rebalancing());
         }
-        self.write_encoded(records.iter().map(ConfigRecord::encode).collect()).await?;
+        if self.shared.settings.group().fences_leaders {
+            within_timeout(self.write_in_transaction(records)).await?;
+        } else {
+            self.write_encoded(records).await?;
+        }
         self.wait_until_handled().await
     }
 
@@ -43,14 +54,7 @@ impl Started {
         &self,
         records: Vec<(String, Option<String>)>,
     ) -> Result<(), HerderError> {
-        // The producer itself waits for as long as the cluster is away.
-        match tokio::time::timeout(REQUEST_TIMEOUT, self.config_log.write(records)).await {
-            Ok(written) => Ok(written?),
-            Err(_) => Err(HerderError::Timeout(
-                "Request timed out: the config topic could not be written; the request may still take effect"
-                    .to_owned(),
-            )),
-        }
+        within_timeout(async { Ok(self.config_log.write(records).await?) }).await
     }
 
     /// Has the configurations of a connector's tasks written, by this worker or by the leader.
@@ -96,4 +100,13 @@ impl Started {
         sent.map_err(|_| HerderError::Closed)?;
         handled.await.map_err(|_| HerderError::Closed)
     }
+}
+
+/// A producer itself waits for as long as the cluster is away.
+async fn within_timeout(
+    writing: impl Future<Output = Result<(), HerderError>>,
+) -> Result<(), HerderError> {
+    let why = "Request timed out: the config topic could not be written; the request may still take effect";
+    let written = tokio::time::timeout(REQUEST_TIMEOUT, writing).await;
+    written.unwrap_or_else(|_| Err(HerderError::Timeout(why.to_owned())))
 }

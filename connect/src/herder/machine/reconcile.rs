@@ -16,7 +16,7 @@ impl Machine {
     }
 
     /// The task as it should run on this worker, and whether it is paused.
-    fn wanted_task(&self, id: &TaskId) -> Option<(TaskSpec, bool)> {
+    pub(crate) fn wanted_task(&self, id: &TaskId) -> Option<(TaskSpec, bool)> {
         let entry = self.config.get(&id.connector)?;
         if self.closing || entry.target == TargetState::Stopped || !self.ownership.has_task(id) {
             return None;

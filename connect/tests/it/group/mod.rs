@@ -1,5 +1,6 @@
 //! Several workers in one group.
 
+mod exactly_once;
 mod forwarding;
 mod probe;
 mod proxy;

@@ -1,0 +1,98 @@
+//! The leader's part in exactly-once sources (KIP-618): it fences earlier leaders, and the producers of earlier tasks.
+
+use axum::http::Method;
+use client::{
+    ProducerConfig, ProducerRecord, TransactionConfig, TransactionError, TransactionalProducer,
+};
+use protocol::Str;
+
+use super::{Forward, Request, TaskCounts, connector_path, rebalancing};
+use crate::herder::HerderError;
+use crate::herder::service::Started;
+use crate::runtime::fencing::fence_tasks;
+
+/// The producer with which a leader writes the config topic. All workers of a group have the same transactional id for it.
+pub(crate) type LeaderProducer = tokio::sync::Mutex<Option<TransactionalProducer>>;
+
+impl Started {
+    /// Fences the last leader, so that it writes no more configurations. For a worker that becomes the leader.
+    pub(crate) async fn fence_last_leader(&self) -> Result<(), HerderError> {
+        if !self.shared.settings.group().fences_leaders {
+            return Ok(());
+        }
+        let mut producer = self.leader_producer.lock().await;
+        if producer.is_none() || !self.role.borrow().leads() {
+            *producer = None;
+            *producer = Some(self.new_leader_producer().await?);
+        }
+        Ok(())
+    }
+
+    async fn new_leader_producer(&self) -> Result<TransactionalProducer, HerderError> {
+        let id = format!("connect-cluster-{}", self.shared.settings.tasks.group_id);
+        let (client, config) = (&self.shared.client, ProducerConfig::default());
+        let producer = TransactionalProducer::new(client, config, TransactionConfig::new(id));
+        producer.init_transactions().await.map_err(not_written)?;
+        Ok(producer)
+    }
+
+    /// Writes all records or none, and returns when they are read back.
+    pub(super) async fn write_in_transaction(
+        &self,
+        records: Vec<(String, Option<String>)>,
+    ) -> Result<(), HerderError> {
+        let mut kept = self.leader_producer.lock().await;
+        // A producer that has failed, or whose caller has gone, is not put back. The next one aborts what it has left open.
+        let producer = match kept.take() {
+            Some(producer) => producer,
+            None => self.new_leader_producer().await?,
+        };
+        // After the producer is initialised: a later leader's then fences it.
+        if !self.role.borrow().leads() {
+            return Err(rebalancing());
+        }
+        producer.begin_transaction().await.map_err(not_written)?;
+        for (key, value) in records {
+            let record = ProducerRecord {
+                topic: Str::copy(self.config_log.topic()),
+                key: Some(key.into()),
+                value: value.map(Into::into),
+                ..ProducerRecord::default()
+            };
+            producer.send(record).await.map_err(not_written)?;
+        }
+        producer.commit_transaction().await.map_err(not_written)?;
+        *kept = Some(producer);
+        Ok(self.config_log.read_to_end().await?)
+    }
+
+    /// Has the leader fence the producers of a connector's earlier tasks, unless it has since the last task configurations.
+    pub(crate) async fn fence_earlier_tasks(
+        &self,
+        name: &str,
+        forward: Forward,
+    ) -> Result<(), HerderError> {
+        let request = Request::new(Method::PUT, connector_path(name, "/fence")).signed(true);
+        if self.forward_to_leader(&request, forward).await? {
+            return Ok(());
+        }
+        let _no_task_configs = self.writing_tasks.lock().await;
+        self.read_configs().await?;
+        let entry = self.machine.lock().config().get(name).cloned();
+        let entry =
+            entry.ok_or_else(|| HerderError::NotFound(format!("Connector {name} not found")))?;
+        let tasks = entry.applied.map_or(0, |applied| applied.tasks.len());
+        let (tasks, count) = (u32::try_from(tasks).unwrap_or(u32::MAX), self.task_counts.of(name));
+        if count.is_current {
+            return Ok(());
+        }
+        let (client, group) = (&self.shared.client, &self.shared.settings.tasks.group_id);
+        let fenced = fence_tasks(client, group, name, count.to_fence(tasks)).await;
+        fenced.map_err(|error| HerderError::Timeout(error.to_string()))?;
+        self.write_as_leader(vec![TaskCounts::record(name, tasks)]).await
+    }
+}
+
+fn not_written(error: TransactionError) -> HerderError {
+    HerderError::Timeout(format!("The config topic could not be written: {error}"))
+}

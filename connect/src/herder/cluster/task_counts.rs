@@ -1,0 +1,82 @@
+//! How many tasks of each exactly-once source may have producers (KIP-618). The leader writes `tasks-fencing-<name>`:
+//! `{"task-count":n}` to the config topic once it has fenced those of all earlier task configurations.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use serde_json::{Value as Json, json};
+
+use crate::herder::config_record::COMMIT;
+use crate::kafka::LogRecord;
+
+const RECORD_PREFIX: &str = "tasks-fencing-";
+
+/// What the config topic says of one connector. It outlives the connector, as that one's producers may.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct TaskCount {
+    /// The tasks that were last allowed to start.
+    tasks: u32,
+    /// Whether no task configurations were committed since.
+    pub(super) is_current: bool,
+}
+
+impl TaskCount {
+    /// How many producers must be fenced before `tasks` new tasks may start. An only task fences its only predecessor itself.
+    pub(super) fn to_fence(self, tasks: u32) -> u32 {
+        if (self.tasks, tasks) == (1, 1) { 0 } else { self.tasks }
+    }
+}
+
+/// Clones share the counts.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct TaskCounts(Arc<Mutex<BTreeMap<String, TaskCount>>>);
+
+impl TaskCounts {
+    pub(super) fn record(name: &str, tasks: u32) -> (String, Option<String>) {
+        (format!("{RECORD_PREFIX}{name}"), Some(json!({ "task-count": tasks }).to_string()))
+    }
+
+    pub(super) fn of(&self, name: &str) -> TaskCount {
+        self.0.lock().get(name).copied().unwrap_or_default()
+    }
+
+    /// Looks at every record of the config topic.
+    pub(crate) fn observe(&self, record: &LogRecord) {
+        let key = record.key.as_deref().and_then(|key| std::str::from_utf8(key).ok());
+        let key = key.unwrap_or_default();
+        let mut counts = self.0.lock();
+        if let Some(count) = key.strip_prefix(COMMIT).and_then(|name| counts.get_mut(name)) {
+            count.is_current = false;
+        } else if let Some(name) = key.strip_prefix(RECORD_PREFIX)
+            && let Some(tasks) = record.value.as_deref().and_then(parse)
+        {
+            counts.insert(name.to_owned(), TaskCount { tasks, is_current: true });
+        }
+    }
+}
+
+fn parse(value: &[u8]) -> Option<u32> {
+    let json: Json = serde_json::from_slice(value).ok()?;
+    u32::try_from(json.get("task-count")?.as_u64()?).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_count_holds_until_the_next_commit() {
+        let counts = TaskCounts::default();
+        let observe = |(key, value): (String, Option<String>)| {
+            counts.observe(&LogRecord { key: Some(key.into()), value: value.map(Into::into) });
+        };
+        assert_eq!((counts.of("a").is_current, counts.of("a").to_fence(3)), (false, 0));
+        observe(TaskCounts::record("a", 3));
+        assert!(counts.of("a").is_current);
+        observe(("commit-a".to_owned(), Some(r#"{"tasks":1}"#.to_owned())));
+        assert_eq!((counts.of("a").is_current, counts.of("a").to_fence(1)), (false, 3));
+        observe(TaskCounts::record("a", 1));
+        assert_eq!((counts.of("a").to_fence(1), counts.of("a").to_fence(0)), (0, 1));
+    }
+}
