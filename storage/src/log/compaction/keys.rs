@@ -2,21 +2,24 @@
 
 use std::hash::{BuildHasher, RandomState};
 
+use protocol::records::{Batch, Compression};
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
-/// Of so many places eleven twelfths are used at most: beyond that a lookup looks at too many.
+/// Of so many slots eleven twelfths are used at most: beyond that a lookup looks at too many.
 const LOAD: (usize, usize) = (11, 12);
-/// Places of the smallest table.
+/// Slots of the smallest table.
 const MIN_SLOTS: usize = 64;
+/// Keys of a batch whose slots are prefetched: more would push the first ones out of the cache.
+const MAX_PREFETCHED: usize = 2048;
 
-/// Bytes that one place takes.
+/// Bytes that one slot takes.
 const SLOT_BYTES: usize = size_of::<Slot>();
 
 /// A key, by a part of its hash, and its newest offset.
 #[derive(Debug, Clone, Copy, Default)]
 struct Slot {
     print: [u32; 2],
-    /// Less the first offset, plus 1: 0 is a free place.
+    /// Less the first offset, plus 1: 0 is a free slot.
     offset: u32,
 }
 
@@ -94,13 +97,33 @@ impl KeyOffsets {
         (offset != 0).then(|| self.first + i64::from(offset) - 1)
     }
 
-    /// The place of a key, or the free one that it would get. There always is one.
-    fn find(&self, key: &[u8]) -> (usize, [u32; 2]) {
+    /// Loads the slots of a batch's keys into the processor's cache. The table is far larger than that cache: these loads wait for
+    /// the memory together, lookups would wait one after the other. A compressed batch is not worth decompressing for it.
+    pub(super) fn prefetch(&self, batch: &Batch) {
+        if !matches!(batch.header().compression(), Ok(Compression::None)) {
+            return;
+        }
+        let mut starts = Vec::with_capacity(MAX_PREFETCHED);
+        // The lookups that follow report a batch that cannot be read.
+        let _ = batch.visit_keys(|record| {
+            let key = record.key.filter(|_| starts.len() < MAX_PREFETCHED);
+            starts.extend(key.map(|key| self.hash(key).0));
+        });
+        std::hint::black_box(starts.iter().fold(0, |all, &at| all ^ self.slots[at].offset));
+    }
+
+    /// The slot at which the search for a key starts, and what is compared.
+    fn hash(&self, key: &[u8]) -> (usize, [u32; 2]) {
         let hash = xxh3_128_with_seed(key, self.seed);
-        let print = [(hash >> 32) as u32, hash as u32];
-        let len = self.slots.len();
         // Of the upper half, scaled to the table's length.
-        let mut at = (((hash >> 64) * len as u128) >> 64) as usize;
+        let start = (((hash >> 64) * self.slots.len() as u128) >> 64) as usize;
+        (start, [(hash >> 32) as u32, hash as u32])
+    }
+
+    /// The slot of a key, or the free one that it would get. There always is one.
+    fn find(&self, key: &[u8]) -> (usize, [u32; 2]) {
+        let (mut at, print) = self.hash(key);
+        let len = self.slots.len();
         while self.slots[at].offset != 0 && self.slots[at].print != print {
             at = if at + 1 == len { 0 } else { at + 1 };
         }

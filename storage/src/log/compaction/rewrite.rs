@@ -70,6 +70,7 @@ impl Compaction {
                 if batch.header().is_control() {
                     outcomes.marker(&batch);
                 } else if !outcomes.is_aborted(batch.header()) {
+                    keys.prefetch(&batch);
                     let visited = batch.visit_keys(|record| {
                         let is_new = record.offset >= new_from;
                         let key = record.key.filter(|_| is_new);
@@ -214,6 +215,7 @@ impl Compaction {
             return Ok(Some(batch.bytes().clone()));
         }
         let tombstones_go = header.delete_horizon().is_some_and(|at_ms| at_ms <= self.now_ms);
+        keys.prefetch(batch);
         let retained = batch.retain(
             |record| {
                 let newest = record.key.map(|key| keys.newest(key).unwrap_or(record.offset));
