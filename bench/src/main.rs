@@ -147,9 +147,8 @@ fn main() -> Result<()> {
         Box::new(floor::Floor::new()?),
     ];
     let rows = |shrink: u64| -> Vec<Row> {
-        let only = |row: &Row| options.row.as_ref().is_none_or(|only| row.name.contains(only));
         let shrunk = |row: Row| Row { records: (row.records / shrink).max(MIN_RECORDS), ..row };
-        rows::all().into_iter().filter(only).map(shrunk).collect()
+        rows::matching(options.row.as_deref().unwrap_or_default()).into_iter().map(shrunk).collect()
     };
     let report = Report {
         options: options.as_typed(),

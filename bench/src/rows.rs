@@ -57,8 +57,19 @@ pub(crate) fn warm_up() -> Vec<Row> {
     ]
 }
 
+/// The rows whose name contains `text`, and those that write what these read.
+pub(crate) fn matching(text: &str) -> Vec<Row> {
+    let (all, matches) = (all(), |row: &Row| row.name.contains(text));
+    let is_read = |row: &Row| all.iter().any(|other| other.topic == row.topic && matches(other));
+    let is_needed = |row: &&Row| match row.load {
+        Load::Consume { .. } => matches(row),
+        Load::Produce { .. } | Load::Transactions { .. } => is_read(row),
+    };
+    all.iter().filter(is_needed).cloned().collect()
+}
+
 /// All rows, in the order in which they run against one broker process.
-pub(crate) fn all() -> Vec<Row> {
+fn all() -> Vec<Row> {
     let produce = |name, topic, records, record_bytes, settings, throughput| Row {
         name,
         topic,
@@ -76,6 +87,17 @@ pub(crate) fn all() -> Vec<Row> {
             &["acks=all", "batch.size=65536", "linger.ms=5"],
             -1,
         ),
+        // At once, while the records are in the page cache.
+        Row {
+            name: "consume 1 KiB",
+            topic: "kib-64k",
+            records: 1_500_000,
+            record_bytes: 1024,
+            load: Load::Consume {
+                written_by: "1 KiB, batch 64 KiB, linger 5 ms",
+                isolation: UNCOMMITTED,
+            },
+        },
         // The cost of a request and of an append dominates.
         produce(
             "1 KiB, batch 16 KiB",
@@ -111,16 +133,6 @@ pub(crate) fn all() -> Vec<Row> {
             &["acks=all", "batch.size=1", "linger.ms=0"],
             2_000,
         ),
-        Row {
-            name: "consume 1 KiB",
-            topic: "kib-64k",
-            records: 1_500_000,
-            record_bytes: 1024,
-            load: Load::Consume {
-                written_by: "1 KiB, batch 64 KiB, linger 5 ms",
-                isolation: UNCOMMITTED,
-            },
-        },
         // Requests between client and coordinator, and a marker in each partition.
         Row {
             name: TRANSACTIONS,
@@ -137,4 +149,17 @@ pub(crate) fn all() -> Vec<Row> {
             load: Load::Consume { written_by: TRANSACTIONS, isolation: "read_committed" },
         },
     ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_consume_row_runs_with_the_row_that_writes_its_records() {
+        let names = |text| matching(text).iter().map(|row| row.name).collect::<Vec<_>>();
+        assert_eq!(names("read_committed"), [TRANSACTIONS, "consume 1 KiB, read_committed"]);
+        assert_eq!(names("transactions"), [TRANSACTIONS]);
+        assert_eq!(names("").len(), all().len());
+    }
 }
