@@ -79,6 +79,7 @@ fn by_leader(
     let (mut by_leader, mut known) = (HashMap::<_, Vec<_>>::new(), Vec::new());
     for partition in partitions {
         match image.partition(&partition.0, partition.1).map(|of| of.leader) {
+            // It was deleted: AddPartitionsToTxn and AddOffsetsToTxn add no partition that the image lacks.
             None => known.push((partition.clone(), ErrorCode::NONE)),
             Some(leader) if image.broker(leader).is_none() => {
                 known.push((partition.clone(), ErrorCode::LEADER_NOT_AVAILABLE));

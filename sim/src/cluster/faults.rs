@@ -59,7 +59,8 @@ impl World {
             Fault::Cut => self.cut_some(victim, until),
             Fault::Pause => {
                 self.say(|| format!("{victim} pauses until {until}"));
-                self.machines[victim].paused_until = until;
+                let paused_until = &mut self.machines[victim].paused_until;
+                *paused_until = until.max(*paused_until);
             }
             Fault::Clock => self.jump(victim),
             Fault::LostDisk => self.lose_disk(),

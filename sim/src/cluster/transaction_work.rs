@@ -69,12 +69,15 @@ impl World {
         self.send(machine, to, Message::Transaction(Box::new(answer)));
     }
 
-    /// As in the broker's API, no partition is added that the coordinator's metadata lacks: it would take that one for deleted, and
-    /// send it no marker.
+    /// As in the broker's API, no partition is added or verified that the coordinator's metadata lacks: it would take that one for
+    /// deleted, and send it no marker.
     fn knows_partitions(&mut self, machine: usize, ask: &Ask) -> Result<(), ErrorCode> {
-        let (Ask::Add { partitions, .. }, Some(process)) = (ask, self.process(machine)) else {
-            return Ok(());
+        let partitions = match ask {
+            Ask::Add { partitions, .. } => partitions.as_slice(),
+            Ask::Verify { partition, .. } => std::slice::from_ref(partition),
+            Ask::Initialize { .. } | Ask::End { .. } => &[],
         };
+        let Some(process) = self.process(machine) else { return Ok(()) };
         let known = partitions.iter().all(|of| process.applied.partition(&of.0, of.1).is_some());
         known.then_some(()).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
     }
