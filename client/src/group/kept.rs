@@ -27,8 +27,7 @@ impl Shared {
     /// that of a new member, and answer without an error.
     pub(super) fn lose_kept_if_expired(&self) {
         if self.kept_generation().is_some() && self.is_expired() {
-            self.identity.lock().generation = -1;
-            self.protocol.lost(LostReason::SessionTimeout);
+            self.report_lost(LostReason::SessionTimeout);
         }
     }
 
@@ -44,9 +43,13 @@ impl Shared {
             _ => !error.is_retriable(),
         };
         if is_out {
-            self.identity.lock().generation = -1;
-            self.protocol.lost(LostReason::Expelled(code));
+            self.report_lost(LostReason::Expelled(code));
         }
+    }
+
+    fn report_lost(&self, reason: LostReason) {
+        self.identity.lock().generation = -1;
+        self.protocol.lost(reason);
     }
 }
 
