@@ -3,7 +3,8 @@
 use std::ffi::OsString;
 use std::path::Path;
 
-use clap::{Args, Parser, Subcommand, ValueEnum};
+use clap::error::ErrorKind;
+use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum};
 
 use crate::commands::{
     app, broker, completions, connect, connect_distributed, connect_standalone, consume, file,
@@ -94,26 +95,43 @@ impl Command {
 /// The commands that have the names of Kafka's scripts.
 const SCRIPTS: [&str; 2] = ["connect-standalone", "connect-distributed"];
 
-/// The process's arguments. A program that is called by the name of one of Kafka's scripts runs that command.
-pub(crate) fn arguments() -> Vec<OsString> {
-    let mut arguments: Vec<OsString> = std::env::args_os().collect();
+/// Reads the process's arguments. A program that is called by the name of one of Kafka's scripts runs that command.
+///
+/// # Errors
+/// Wrong usage, or the help or version that was asked for.
+pub(crate) fn parse(mut arguments: Vec<OsString>) -> Result<Cli, clap::Error> {
     let name = arguments.first().and_then(|program| Path::new(program).file_name()?.to_str());
     let name = name.map(|name| name.strip_suffix(".sh").unwrap_or(name));
     if let Some(script) = SCRIPTS.into_iter().find(|script| Some(*script) == name) {
         arguments.splice(..1, ["vltava".into(), script.into()]);
     }
-    arguments
+    if let [_, command, flag, ..] = arguments.as_slice()
+        && SCRIPTS.iter().any(|script| command == script)
+        && flag == "-daemon"
+    {
+        let why = "-daemon is not supported: the worker runs in the foreground; start it with a service manager or nohup";
+        return Err(Cli::command().error(ErrorKind::UnknownArgument, why));
+    }
+    Cli::try_parse_from(arguments)
 }
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory;
-
     use super::*;
 
     #[test]
     fn the_command_line_is_well_formed() {
         Cli::command().debug_assert();
+    }
+
+    #[test]
+    fn kafkas_scripts_take_a_folder_for_files_and_say_why_they_take_no_daemon() {
+        let parse = |line: String| parse(line.split(' ').map(Into::into).collect());
+        for call in ["bin/connect-distributed.sh", "vltava connect-standalone"] {
+            parse(format!("{call} --files-dir data w.properties")).unwrap();
+            let error = parse(format!("{call} -daemon w.properties")).unwrap_err();
+            assert!(error.to_string().contains("runs in the foreground"), "{error}");
+        }
     }
 
     #[test]

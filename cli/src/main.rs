@@ -24,13 +24,11 @@ mod yaml;
 
 use std::process::ExitCode;
 
-use clap::Parser;
-
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    let cli = args::Cli::parse_from(args::arguments());
+    let cli = args::parse(std::env::args_os().collect()).unwrap_or_else(|error| error.exit());
     let console = console::Console::new();
     logging::init(&cli.logging, cli.command.default_log_level(), &console);
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {

@@ -1,7 +1,7 @@
 //! `vltava connect`: one Connect worker in the foreground.
 
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use ::connect::config::WorkerFile;
@@ -34,15 +34,37 @@ pub(crate) struct ConnectArgs {
     /// Workers with the same group share connectors; wins over the file's group.id
     #[arg(long, value_name = "GROUP")]
     group_id: Option<String>,
-    /// Folder in which the file connectors' relative paths start
-    #[arg(long, value_name = "DIR", default_value = ".")]
-    files_dir: PathBuf,
+    #[command(flatten)]
+    files: FilesArgs,
     /// File with Kafka Connect's worker settings (key=value lines)
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// One of Kafka Connect's worker settings; wins over the file
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = properties::parse_pair)]
     settings: Vec<(String, String)>,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct FilesArgs {
+    /// Folder in which the file connectors' relative paths start
+    #[arg(long, value_name = "DIR", default_value = ".")]
+    files_dir: PathBuf,
+}
+
+impl FilesArgs {
+    /// The folder, after a warning if it restricts nothing.
+    pub(super) fn dir(self) -> PathBuf {
+        if is_root(&self.files_dir) {
+            tracing::warn!(
+                "the folder for files is /, so connectors that are made over REST may read and write any file; set --files-dir"
+            );
+        }
+        self.files_dir
+    }
+}
+
+fn is_root(dir: &Path) -> bool {
+    dir.canonicalize().is_ok_and(|dir| dir.parent().is_none())
 }
 
 pub(crate) async fn run(args: ConnectArgs) -> anyhow::Result<ExitCode> {
@@ -55,7 +77,7 @@ pub(crate) async fn run(args: ConnectArgs) -> anyhow::Result<ExitCode> {
         advertised_url: args.advertise_url,
         properties: settings,
         plugins: plugins::all(),
-        ..WorkerConfig::local(&args.cluster.bootstrap, args.files_dir)
+        ..WorkerConfig::local(&args.cluster.bootstrap, args.files.dir())
     };
     connect_topics::take(&mut config).map_err(anyhow::Error::msg)?;
     if let Some(group) = args.group_id {
@@ -80,4 +102,14 @@ pub(super) async fn serve(
     worker.shutdown().await;
     tracing::info!("the Connect worker has stopped");
     Ok(ExitCode::SUCCESS)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_root_is_known_under_any_name() {
+        assert_eq!(["/", "/usr/..", "."].map(|dir| is_root(dir.as_ref())), [true, true, false]);
+    }
 }

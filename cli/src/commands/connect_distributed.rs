@@ -7,7 +7,7 @@ use ::connect::Worker;
 use ::connect::config::WorkerFile;
 use clap::Args;
 
-use super::connect::{log_warnings, serve};
+use super::connect::{FilesArgs, log_warnings, serve};
 use crate::{plugins, shutdown};
 
 const EXAMPLES: &str = "\
@@ -20,13 +20,16 @@ A link to this program named connect-distributed or connect-distributed.sh does 
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct DistributedArgs {
+    #[command(flatten)]
+    files: FilesArgs,
     /// The worker's properties
     worker: PathBuf,
 }
 
 pub(crate) async fn run(args: DistributedArgs) -> anyhow::Result<ExitCode> {
     let stop = shutdown::on_signal()?;
-    let file = WorkerFile::distributed(&args.worker, plugins::all())?;
+    let mut file = WorkerFile::distributed(&args.worker, plugins::all())?;
     log_warnings(&file);
+    file.config.files_dir = args.files.dir();
     serve(Worker::start(file.config).await?, &stop).await
 }

@@ -7,7 +7,7 @@ use ::connect::config::{ConnectorFile, WorkerFile};
 use ::connect::{Herder, Worker};
 use clap::Args;
 
-use super::connect::{log_warnings, serve};
+use super::connect::{FilesArgs, log_warnings, serve};
 use crate::{plugins, shutdown};
 
 const EXAMPLES: &str = "\
@@ -20,6 +20,8 @@ A link to this program named connect-standalone or connect-standalone.sh does th
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct StandaloneArgs {
+    #[command(flatten)]
+    files: FilesArgs,
     /// The worker's properties
     worker: PathBuf,
     /// A file for each connector: properties or JSON
@@ -28,8 +30,9 @@ pub(crate) struct StandaloneArgs {
 
 pub(crate) async fn run(args: StandaloneArgs) -> anyhow::Result<ExitCode> {
     let stop = shutdown::on_signal()?;
-    let (file, offsets) = WorkerFile::standalone(&args.worker, plugins::all())?;
+    let (mut file, offsets) = WorkerFile::standalone(&args.worker, plugins::all())?;
     log_warnings(&file);
+    file.config.files_dir = args.files.dir();
     let connectors = args.connectors.iter().map(|path| ConnectorFile::read(path));
     let connectors = connectors.collect::<Result<Vec<_>, _>>()?;
     let worker = Worker::start_standalone(file.config, &offsets).await?;

@@ -10,7 +10,7 @@ use crate::transforms::{self, Chain};
 
 /// The definition that belongs to a configuration, when its class is known.
 pub fn def_of(plugins: &Plugins, config: &Config) -> Option<ConfigDef> {
-    let (_, connector) = plugins.connector(config.get(CONNECTOR_CLASS)?)?;
+    let (_, connector) = plugins.connector(config.get(CONNECTOR_CLASS)?.trim())?;
     Some(full_def(connector.kind(), connector.connector()).extend(transforms::def(plugins, config)))
 }
 

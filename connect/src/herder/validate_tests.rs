@@ -116,3 +116,9 @@ fn misspelt_keys_are_found() {
     pairs.push(("vltava.dev/object", "shop/in/u-1"));
     assert_eq!(unknown_keys(&Plugins::builtin(), &config(&pairs)), ["flie"]);
 }
+
+#[test]
+fn a_class_with_a_blank_after_it_has_its_definition() {
+    let config = config(&[(CONNECTOR_CLASS, "FileStreamSink ")]);
+    assert!(def_of(&Plugins::builtin(), &config).unwrap().key("file").is_some());
+}

@@ -3,13 +3,17 @@
 //! It is replaced as a whole by a rename, so that a crash leaves the old offsets or the new ones. The lock is therefore on a
 //! file beside it, which stays.
 
-use std::fs::{self, File, TryLockError};
-use std::io::{self, ErrorKind, Write};
+mod disk;
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{Mode, OFlags};
+use bytes::Bytes;
 
 use super::java_map::{self, Entries, FormatError};
+use crate::api::{OffsetMap, canonical};
 use crate::kafka::LogRecord;
 
 /// Room for some hundred thousand source partitions.
@@ -42,6 +46,9 @@ pub enum OffsetFileError {
 pub(crate) struct OffsetFile {
     path: PathBuf,
     entries: Entries,
+    /// The keys that the file had at first, by connector and partition. Kafka's JSON has other escapes than ours, and a
+    /// partition must not get a second key.
+    stored_keys: BTreeMap<(String, String), Vec<Bytes>>,
     /// None once the file is closed.
     lock: Option<File>,
 }
@@ -50,15 +57,17 @@ impl OffsetFile {
     /// Locks and reads the file; one that is missing or empty has no offsets. Blocks.
     pub(crate) fn open(path: &Path) -> Result<OffsetFile, OffsetFileError> {
         // A link stays a link, and all names of a file have one lock.
-        let path = path
-            .canonicalize()
-            .or_else(|_| std::path::absolute(path))
-            .map_err(failed("find", path))?;
+        let path = disk::resolve(path).map_err(failed("find", path))?;
         if fs::symlink_metadata(&path).is_ok_and(|metadata| !metadata.is_file()) {
             return Err(OffsetFileError::NotRegular(path));
         }
-        let lock = lock(&path)?;
-        let mut file = OffsetFile { entries: read(&path)?, path, lock: Some(lock) };
+        let lock = disk::lock(&path)?;
+        let entries = read(&path)?;
+        let mut stored_keys = BTreeMap::<_, Vec<_>>::new();
+        for (partition, key) in entries.keys().filter_map(|key| Some((partition_of(key)?, key))) {
+            stored_keys.entry(partition).or_default().push(key.clone());
+        }
+        let mut file = OffsetFile { entries, stored_keys, path, lock: Some(lock) };
         // A file that cannot be replaced is found before a source has sent anything.
         file.write(&[])?;
         Ok(file)
@@ -77,15 +86,18 @@ impl OffsetFile {
         let mut entries = self.entries.clone();
         for LogRecord { key, value } in records {
             let key = key.clone().unwrap_or_default();
-            match value {
-                Some(value) => entries.insert(key, value.clone()),
-                None => entries.remove(&key),
-            };
+            let stored = partition_of(&key).and_then(|partition| self.stored_keys.get(&partition));
+            for key in stored.map_or(std::slice::from_ref(&key), Vec::as_slice) {
+                match value {
+                    Some(value) => entries.insert(key.clone(), value.clone()),
+                    None => entries.remove(key),
+                };
+            }
         }
         let content = java_map::encode(&entries)
             .filter(|content| content.len() as u64 <= MAX_FILE_BYTES)
             .ok_or_else(|| OffsetFileError::TooLarge(self.path.clone()))?;
-        replace(&self.path, &content).map_err(failed("write", &self.path))?;
+        disk::replace(&self.path, &content).map_err(failed("write", &self.path))?;
         self.entries = entries;
         Ok(())
     }
@@ -103,17 +115,10 @@ pub(super) fn failed(
     move |error| OffsetFileError::Io { action, path: path.to_owned(), error }
 }
 
-fn lock(path: &Path) -> Result<File, OffsetFileError> {
-    // Kafka's example puts the file in /tmp, where anybody can make a link of this name.
-    let flags = OFlags::CREATE | OFlags::RDWR | OFlags::NOFOLLOW | OFlags::CLOEXEC;
-    let name = path.with_added_extension("lock");
-    let opened = rustix::fs::open(&name, flags, Mode::from_raw_mode(0o666));
-    let file = File::from(opened.map_err(io::Error::from).map_err(failed("open", &name))?);
-    match file.try_lock() {
-        Ok(()) => Ok(file),
-        Err(TryLockError::WouldBlock) => Err(OffsetFileError::Locked(path.to_owned())),
-        Err(TryLockError::Error(error)) => Err(failed("lock", &name)(error)),
-    }
+/// The connector and the partition of a key, however its JSON is written.
+fn partition_of(key: &[u8]) -> Option<(String, String)> {
+    let (connector, partition): (String, OffsetMap) = serde_json::from_slice(key).ok()?;
+    Some((connector, canonical(&partition)))
 }
 
 fn read(path: &Path) -> Result<Entries, OffsetFileError> {
@@ -124,23 +129,6 @@ fn read(path: &Path) -> Result<Entries, OffsetFileError> {
         _ => java_map::decode(&fs::read(path).map_err(failed("read", path))?)
             .map_err(|error| OffsetFileError::Format { path: path.to_owned(), error }),
     }
-}
-
-fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
-    let new = path.with_added_extension("new");
-    // What a crash has left is removed and not opened: it could be a link, too.
-    match fs::remove_file(&new) {
-        Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
-        _ => {}
-    }
-    let mut file = File::create_new(&new)?;
-    if let Ok(old) = fs::metadata(path) {
-        file.set_permissions(old.permissions())?;
-    }
-    file.write_all(content)?;
-    file.sync_all()?;
-    fs::rename(&new, path)?;
-    File::open(path.parent().unwrap_or(path))?.sync_all()
 }
 
 #[cfg(test)]

@@ -94,3 +94,23 @@ async fn records_that_cannot_be_read_are_skipped_and_counted() {
     }
     platform.stop_worker().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn uniform_topics_are_made_whatever_else_their_keys_say() {
+    let platform = Platform::without_worker().await;
+    let mut config = platform.worker_config();
+    let ignored = [
+        ("config.storage.replication.factor", "3"),
+        ("config.storage.min.insync.replicas", "2"),
+        ("offset.storage.partitons", "3"),
+    ];
+    let keys = ignored.into_iter().chain([("status.storage.replication.factor", "1")]);
+    config.properties.extend(keys.map(|(key, value)| (key.to_owned(), value.to_owned())));
+    assert_eq!(config.take_uniform_topics().unwrap(), ignored.map(|(key, _)| key));
+    let worker = Worker::start(config).await.unwrap();
+    crate::support::eventually("the worker has read its topics", || async {
+        worker.herder().connectors().map_err(|why| why.to_string())
+    })
+    .await;
+    worker.shutdown().await;
+}

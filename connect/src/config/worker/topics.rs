@@ -1,19 +1,86 @@
-//! The keys with which a worker's own topics are made: `config.storage.*`, `offset.storage.*` and `status.storage.*`.
+//! The keys that name a worker's group and topics, and with which the topics are made: `config.storage.*`, `offset.storage.*`
+//! and `status.storage.*`.
+
+use std::str::FromStr;
 
 use super::WorkerSettings;
-use crate::config::with_prefix;
+use crate::config::{Config, ConfigProblem, with_prefix};
 use crate::kafka::TopicSpec;
+use crate::worker::WorkerConfig;
 
 /// The prefixes of the three topics' keys.
 pub(crate) const CONFIG_STORAGE: &str = "config.storage.";
 pub(crate) const OFFSET_STORAGE: &str = "offset.storage.";
 pub(crate) const STATUS_STORAGE: &str = "status.storage.";
+pub(crate) const PREFIXES: [&str; 3] = [CONFIG_STORAGE, OFFSET_STORAGE, STATUS_STORAGE];
 
-const REPLICATION_FACTOR: &str = "replication.factor";
+pub(crate) const GROUP_ID: &str = "group.id";
+pub(crate) const CONFIG_TOPIC: &str = "config.storage.topic";
+pub(crate) const OFFSET_TOPIC: &str = "offset.storage.topic";
+pub(crate) const STATUS_TOPIC: &str = "status.storage.topic";
+pub(crate) const OFFSET_PARTITIONS: &str = "offset.storage.partitions";
+pub(crate) const STATUS_PARTITIONS: &str = "status.storage.partitions";
+/// After each of the prefixes.
+pub(crate) const REPLICATION_FACTOR: &str = "replication.factor";
 
-/// Whether a name after such a prefix is passed to the broker. The topics must be compacted, whatever a key says.
-pub(crate) fn is_topic_config(name: &str) -> bool {
-    !["topic", "partitions", REPLICATION_FACTOR, "file.filename", "cleanup.policy"].contains(&name)
+/// Whether a key is passed to the broker. The topics must be compacted, whatever a key says.
+pub(crate) fn is_topic_config(key: &str) -> bool {
+    let own = ["topic", "partitions", REPLICATION_FACTOR, "file.filename", "cleanup.policy"];
+    PREFIXES.iter().filter_map(|prefix| key.strip_prefix(prefix)).any(|name| !own.contains(&name))
+}
+
+impl WorkerConfig {
+    /// Sets the group, and the topics' names and partitions, where `properties` have them.
+    pub(crate) fn set_group(&mut self, properties: &Config) -> Result<(), ConfigProblem> {
+        for (key, name) in [
+            (GROUP_ID, &mut self.group_id),
+            (CONFIG_TOPIC, &mut self.config_topic),
+            (OFFSET_TOPIC, &mut self.offset_topic),
+            (STATUS_TOPIC, &mut self.status_topic),
+        ] {
+            if let Some(value) = properties.get(key) {
+                value.trim().clone_into(name);
+            }
+        }
+        for (key, count) in [
+            (OFFSET_PARTITIONS, &mut self.offset_partitions),
+            (STATUS_PARTITIONS, &mut self.status_partitions),
+        ] {
+            *count = number(properties, key)?.unwrap_or(*count);
+        }
+        Ok(())
+    }
+
+    /// Sets the group and the topics from the properties, so that all three topics are made alike: without configs of their
+    /// own, and with one replication factor, that of the last of the config, offset and status topic that has one. Removes
+    /// the keys that say otherwise, and returns them.
+    ///
+    /// # Errors
+    /// When a number is none.
+    pub fn take_uniform_topics(&mut self) -> Result<Vec<String>, ConfigProblem> {
+        let properties = self.properties.clone();
+        self.set_group(&properties)?;
+        let mut factors = Vec::new();
+        for key in PREFIXES.map(|prefix| format!("{prefix}{REPLICATION_FACTOR}")) {
+            if let Some(factor) = number(&properties, &key)? {
+                self.replication_factor = factor;
+                factors.push((key, factor));
+            }
+        }
+        let others = factors.into_iter().filter(|(_, factor)| *factor != self.replication_factor);
+        let configs = properties.into_keys().filter(|key| is_topic_config(key));
+        let removed: Vec<String> = others.map(|(key, _)| key).chain(configs).collect();
+        self.properties.retain(|key, _| !removed.contains(key));
+        Ok(removed)
+    }
+}
+
+fn number<N: FromStr>(properties: &Config, key: &str) -> Result<Option<N>, ConfigProblem> {
+    let wrong = |text: &String| ConfigProblem {
+        key: key.to_owned(),
+        message: format!("'{key}' must be a whole number, it is '{text}'"),
+    };
+    properties.get(key).map(|text| text.trim().parse().map_err(|_| wrong(text))).transpose()
 }
 
 impl WorkerSettings {
@@ -22,7 +89,7 @@ impl WorkerSettings {
         for (name, value) in with_prefix(&self.properties, prefix) {
             if name == REPLICATION_FACTOR {
                 spec.replication_factor = value.trim().parse().unwrap_or(spec.replication_factor);
-            } else if is_topic_config(&name) {
+            } else if is_topic_config(&format!("{prefix}{name}")) {
                 spec.configs.insert(name, value.trim().to_owned());
             }
         }
@@ -31,23 +98,4 @@ impl WorkerSettings {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn each_topic_has_its_own_replicas_and_configs_and_is_compacted() {
-        let properties = [
-            ("offset.storage.replication.factor", "5 "),
-            ("offset.storage.min.insync.replicas", "3"),
-            ("offset.storage.cleanup.policy", "delete"),
-            ("offset.storage.partitions", "7"),
-        ];
-        let settings =
-            WorkerSettings::new(properties.map(|(k, v)| (k.into(), v.into())).into()).unwrap();
-        let plain = TopicSpec::internal("a", 1, 2);
-        assert_eq!(settings.topic_spec(STATUS_STORAGE, plain.clone()), plain);
-        let mut expected = TopicSpec::internal("a", 1, 5);
-        expected.configs.insert("min.insync.replicas".to_owned(), "3".to_owned());
-        assert_eq!(settings.topic_spec(OFFSET_STORAGE, plain), expected);
-    }
-}
+mod tests;

@@ -2,23 +2,21 @@
 
 use client::ClientConfig;
 
-use crate::config::{ConfigDef, ConfigKey, ConfigProblem, ConfigType, Parsed, Validator};
+use crate::config::worker::topics::{
+    CONFIG_TOPIC, GROUP_ID, OFFSET_PARTITIONS, OFFSET_TOPIC, PREFIXES, REPLICATION_FACTOR,
+    STATUS_PARTITIONS, STATUS_TOPIC,
+};
+use crate::config::{Config, ConfigDef, ConfigKey, ConfigProblem, ConfigType, Parsed, Validator};
 use crate::worker::WorkerConfig;
 
 pub(super) const BOOTSTRAP: &str = "bootstrap.servers";
 pub(super) const DEFAULT_BOOTSTRAP: &str = "localhost:9092";
 pub(super) const OFFSET_FILE: &str = "offset.storage.file.filename";
-const GROUP_ID: &str = "group.id";
-const CONFIG_TOPIC: &str = "config.storage.topic";
-const OFFSET_TOPIC: &str = "offset.storage.topic";
-const STATUS_TOPIC: &str = "status.storage.topic";
-const OFFSET_PARTITIONS: &str = "offset.storage.partitions";
-const STATUS_PARTITIONS: &str = "status.storage.partitions";
-const CONFIG_REPLICAS: &str = "config.storage.replication.factor";
-const OFFSET_REPLICAS: &str = "offset.storage.replication.factor";
-const STATUS_REPLICAS: &str = "status.storage.replication.factor";
 
+/// The number of replicas of a topic without a key for it.
 const DEFAULT_REPLICAS: i16 = 3;
+const DEFAULT_OFFSET_PARTITIONS: i16 = 25;
+const DEFAULT_STATUS_PARTITIONS: i16 = 5;
 
 fn common() -> ConfigDef {
     ConfigDef::new().define(ConfigKey::with_default(BOOTSTRAP, ConfigType::List, DEFAULT_BOOTSTRAP))
@@ -33,7 +31,7 @@ pub(super) fn standalone() -> ConfigDef {
 }
 
 pub(super) fn distributed() -> ConfigDef {
-    let count = |key, type_, default: i16| {
+    let count = |key: &str, type_, default: i16| {
         ConfigKey::with_default(key, type_, default.to_string()).check(Validator::Custom(|value| {
             match value.parse::<i32>() {
                 Ok(-1 | 1..) => Ok(()),
@@ -42,28 +40,23 @@ pub(super) fn distributed() -> ConfigDef {
         }))
     };
     let names = [GROUP_ID, CONFIG_TOPIC, OFFSET_TOPIC, STATUS_TOPIC].map(name);
-    let replicas = [CONFIG_REPLICAS, OFFSET_REPLICAS, STATUS_REPLICAS]
-        .map(|key| count(key, ConfigType::Short, DEFAULT_REPLICAS));
+    let replicas = PREFIXES.map(|prefix| {
+        count(&format!("{prefix}{REPLICATION_FACTOR}"), ConfigType::Short, DEFAULT_REPLICAS)
+    });
     names
         .into_iter()
         .chain(replicas)
         .fold(common(), ConfigDef::define)
-        .define(count(OFFSET_PARTITIONS, ConfigType::Int, 25))
-        .define(count(STATUS_PARTITIONS, ConfigType::Int, 5))
+        .define(count(OFFSET_PARTITIONS, ConfigType::Int, DEFAULT_OFFSET_PARTITIONS))
+        .define(count(STATUS_PARTITIONS, ConfigType::Int, DEFAULT_STATUS_PARTITIONS))
 }
 
-/// Gives a worker the group and the topics that [`distributed`] has read.
-pub(super) fn set_group(config: &mut WorkerConfig, parsed: &Parsed) {
-    let text = |key| parsed.text(key).unwrap_or_default().to_owned();
-    let count = |key| parsed.int(key).unwrap_or(-1);
-    config.group_id = text(GROUP_ID);
-    config.config_topic = text(CONFIG_TOPIC);
-    config.offset_topic = text(OFFSET_TOPIC);
-    config.status_topic = text(STATUS_TOPIC);
-    config.offset_partitions = count(OFFSET_PARTITIONS).try_into().unwrap_or(-1);
-    config.status_partitions = count(STATUS_PARTITIONS).try_into().unwrap_or(-1);
-    // For a topic without a key of its own.
+/// Gives a worker the group and the topics of a file that [`distributed`] has checked.
+pub(super) fn set_group(config: &mut WorkerConfig, file: &Config) -> Result<(), ConfigProblem> {
+    config.offset_partitions = DEFAULT_OFFSET_PARTITIONS.into();
+    config.status_partitions = DEFAULT_STATUS_PARTITIONS.into();
     config.replication_factor = DEFAULT_REPLICAS;
+    config.set_group(file)
 }
 
 /// The brokers' addresses, without the names of their listeners (`PLAINTEXT://`).

@@ -4,6 +4,7 @@
 
 use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
 
+use super::Mode;
 use crate::config::worker::ADMIN_LISTENERS;
 use crate::config::{ConfigDef, ConfigKey, ConfigProblem, ConfigType, Parsed, Validator};
 
@@ -11,6 +12,7 @@ const LISTENERS: &str = "listeners";
 /// What Kafka had before `listeners`.
 const HOST: &str = "rest.host.name";
 const PORT: &str = "rest.port";
+const DEFAULT_PORT: u16 = 8083;
 const ADVERTISED_HOST: &str = "rest.advertised.host.name";
 const ADVERTISED_PORT: &str = "rest.advertised.port";
 const ADVERTISED_LISTENER: &str = "rest.advertised.listener";
@@ -31,7 +33,7 @@ pub(super) fn def() -> ConfigDef {
     ConfigDef::new()
         .define(ConfigKey::with_default(LISTENERS, ConfigType::List, ""))
         .define(ConfigKey::optional(HOST, ConfigType::String))
-        .define(ConfigKey::with_default(PORT, ConfigType::Int, "8083").check(port()))
+        .define(ConfigKey::optional(PORT, ConfigType::Int).check(port()))
         .define(ConfigKey::optional(ADVERTISED_HOST, ConfigType::String))
         .define(ConfigKey::optional(ADVERTISED_PORT, ConfigType::Int).check(port()))
         .define(ConfigKey::optional(ADVERTISED_LISTENER, ConfigType::String).check(http))
@@ -39,23 +41,36 @@ pub(super) fn def() -> ConfigDef {
 
 /// Blocks while it looks up host names.
 pub(super) fn read(
+    mode: Mode,
     parsed: &Parsed,
     warnings: &mut Vec<ConfigProblem>,
 ) -> Result<Rest, ConfigProblem> {
     let port_of = |key| parsed.int(key).and_then(|port| u16::try_from(port).ok());
     let listeners = all(parsed, LISTENERS)?;
     let (key, (host, port)) = match listeners.as_slice() {
-        [] => (HOST, (parsed.text(HOST).unwrap_or_default(), port_of(PORT).unwrap_or_default())),
+        [] => {
+            (HOST, (parsed.text(HOST).unwrap_or_default(), port_of(PORT).unwrap_or(DEFAULT_PORT)))
+        }
         [listener] => (LISTENERS, *listener),
         _ => return Err(ConfigProblem::invalid(LISTENERS, "this worker takes one listener")),
     };
+    if key == LISTENERS {
+        let given = [parsed.text(HOST).map(|_| HOST), parsed.int(PORT).map(|_| PORT)];
+        warnings.extend(given.into_iter().flatten().map(|key| ConfigProblem {
+            key: key.to_owned(),
+            message: format!("{key} has no effect: the file has {LISTENERS}"),
+        }));
+    }
     let listen = resolve(key, host, port)?;
     let named = parsed.text(ADVERTISED_HOST).filter(|name| !name.is_empty());
-    if host.is_empty() && named.is_some_and(|name| !["localhost", "127.0.0.1"].contains(&name)) {
+    let is_for_others = named.is_some_and(|name| !["localhost", "127.0.0.1"].contains(&name));
+    if host.is_empty() && (is_for_others || mode == Mode::Distributed) {
         let message = format!(
-            "other machines cannot reach this worker, which listens on {listen}; set listeners=http://0.0.0.0:{port}"
+            "other machines cannot reach this worker, which listens on {listen}; set \
+             listeners=http://0.0.0.0:{port} for them, or listeners=http://{listen} for this machine alone"
         );
-        warnings.push(ConfigProblem { key: ADVERTISED_HOST.to_owned(), message });
+        let key = if is_for_others { ADVERTISED_HOST } else { LISTENERS };
+        warnings.push(ConfigProblem { key: key.to_owned(), message });
     }
     let machine = rustix::system::uname().nodename().to_string_lossy().into_owned();
     let advertised_host = named.unwrap_or(match host {

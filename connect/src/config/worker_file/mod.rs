@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use super::connector::{HEADER_CONVERTER, KEY_CONVERTER, VALUE_CONVERTER};
 use super::file::{ConfigFile, FileError, FileProblem};
 use super::worker::worker_def;
-use super::{Config, ConfigDef, ConfigProblem, Parsed, WorkerSettings};
+use super::{Config, ConfigProblem, Parsed, WorkerSettings};
 use crate::plugins::Plugins;
 use crate::providers::{Providers, Resolved};
 use crate::worker::WorkerConfig;
@@ -29,15 +29,19 @@ pub struct WorkerFile {
     pub warnings: Vec<FileProblem>,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mode {
+    Standalone,
+    Distributed,
+}
+
 impl WorkerFile {
     /// The file of a worker in distributed mode. Blocks.
     ///
     /// # Errors
     /// When it cannot be read, or has keys that do not work.
     pub fn distributed(path: &Path, plugins: Plugins) -> Result<WorkerFile, FileError> {
-        let (mut worker, parsed) = read(&ConfigFile::read(path)?, plugins, keys::distributed())?;
-        keys::set_group(&mut worker.config, &parsed);
-        Ok(worker)
+        Ok(read(&ConfigFile::read(path)?, plugins, Mode::Distributed)?.0)
     }
 
     /// The file of a standalone worker, and the path of its offsets. Blocks.
@@ -45,20 +49,24 @@ impl WorkerFile {
     /// # Errors
     /// As [`WorkerFile::distributed`].
     pub fn standalone(path: &Path, plugins: Plugins) -> Result<(WorkerFile, PathBuf), FileError> {
-        let (worker, parsed) = read(&ConfigFile::read(path)?, plugins, keys::standalone())?;
+        let (worker, parsed) = read(&ConfigFile::read(path)?, plugins, Mode::Standalone)?;
         Ok((worker, parsed.text(keys::OFFSET_FILE).unwrap_or_default().into()))
     }
 }
 
-/// What both modes have in common, and the values of all keys.
+/// The worker, and the values of all keys.
 fn read(
     file: &ConfigFile,
     plugins: Plugins,
-    of_mode: ConfigDef,
+    mode: Mode,
 ) -> Result<(WorkerFile, Parsed), FileError> {
     let (_, Resolved { config: resolved, hidden }) =
         Providers::of_worker(&plugins, file.config.clone())
             .map_err(|problems| file.error(problems))?;
+    let of_mode = match mode {
+        Mode::Standalone => keys::standalone(),
+        Mode::Distributed => keys::distributed(),
+    };
     let def = worker_def().extend(listener::def()).extend(of_mode);
     let (parsed, mut problems) = def.parse(&resolved);
     if problems.is_empty() {
@@ -66,23 +74,28 @@ fn read(
         problems.extend(WorkerSettings::new(resolved.clone()).err().unwrap_or_default());
     }
     let mut warnings = Vec::new();
-    unsupported::check(&def, &resolved, &mut problems, &mut warnings);
+    unsupported::check(mode, &def, &resolved, &mut problems, &mut warnings);
     problems.extend(missing_converters(&plugins, &resolved));
     let bootstrap = keys::bootstrap(&parsed).map_err(|problem| problems.push(problem));
-    let rest = listener::read(&parsed, &mut warnings).map_err(|problem| problems.push(problem));
+    let rest =
+        listener::read(mode, &parsed, &mut warnings).map_err(|problem| problems.push(problem));
     let (Ok(bootstrap), Ok(rest), true) = (bootstrap, rest, problems.is_empty()) else {
         return Err(file.error(hidden.in_problems(problems)));
     };
     // The worker resolves the references again, and so knows which values it must not show.
     let mut properties = file.config.clone();
     properties.extend(rest.admin_listeners);
-    let config = WorkerConfig {
+    let mut config = WorkerConfig {
         rest_listen: rest.listen,
         advertised_url: rest.advertised_url,
         properties,
         plugins,
         ..WorkerConfig::local(&bootstrap, ".")
     };
+    if mode == Mode::Distributed {
+        keys::set_group(&mut config, &resolved)
+            .map_err(|problem| file.error(hidden.in_problems(vec![problem])))?;
+    }
     Ok((WorkerFile { config, warnings: file.locate(hidden.in_problems(warnings)) }, parsed))
 }
 

@@ -3,6 +3,21 @@ use super::*;
 const GROUP: &str =
     "group.id=g\nconfig.storage.topic=c\noffset.storage.topic=o\nstatus.storage.topic=s\n";
 
+/// A listener that gets no warning.
+const LOCAL: &str = "listeners=http://127.0.0.1:8083";
+
+/// Asserts that there is one warning, and that it has this text.
+fn assert_warns(worker: &WorkerFile, text: &str) {
+    let warnings = &worker.warnings;
+    assert!(matches!(&warnings[..], [one] if one.to_string().contains(text)), "{warnings:?}");
+}
+
+fn standalone(lines: &str) -> WorkerFile {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, format!("{lines}\noffset.storage.file.filename=o")).unwrap();
+    WorkerFile::standalone(file.path(), Plugins::builtin()).unwrap().0
+}
+
 /// The worker of a file that begins with these lines; an error without the file's folder.
 fn distributed(lines: &str) -> Result<WorkerFile, String> {
     let dir = tempfile::tempdir().unwrap();
@@ -16,7 +31,7 @@ fn distributed(lines: &str) -> Result<WorkerFile, String> {
 #[test]
 fn the_cluster_the_group_and_the_topics_are_the_files() {
     let lines = "bootstrap.servers=PLAINTEXT://a:1, b:2 \noffset.storage.partitions=-1\nproducer.linger.ms=5";
-    let WorkerFile { config, warnings } = distributed(lines).unwrap();
+    let WorkerFile { config, warnings } = distributed(&format!("{lines}\n{LOCAL}")).unwrap();
     assert_eq!((config.bootstrap.as_str(), config.group_id.as_str()), ("a:1,b:2", "g"));
     assert_eq!([config.config_topic, config.offset_topic, config.status_topic], ["c", "o", "s"]);
     assert_eq!((config.offset_partitions, config.status_partitions), (-1, 5));
@@ -34,10 +49,10 @@ fn a_listener_without_a_host_is_for_this_machine_alone() {
             "127.0.0.1:8083",
             "http://localhost:9",
         ),
-        ("listeners=http://[::1]:3/\nrest.port=2", "[::1]:3", "http://[::1]:3"),
+        ("listeners=http://[::1]:3/", "[::1]:3", "http://[::1]:3"),
         ("listeners=http://0.0.0.0:4\nrest.advertised.host.name=w", "0.0.0.0:4", "http://w:4"),
     ] {
-        let WorkerFile { config, warnings } = distributed(lines).unwrap();
+        let WorkerFile { config, warnings } = standalone(lines);
         assert_eq!(config.rest_listen.to_string(), listen);
         assert_eq!((config.advertised_url.unwrap().as_str(), warnings), (advertised, vec![]));
     }
@@ -50,14 +65,28 @@ fn what_has_no_effect_gets_a_warning() {
     for line in [
         "plugin.path=/a",
         "producer.client.dns.lookup=x",
-        "rest.advertised.host.name=w",
+        "rest.port=1",
+        "rest.host.name=localhost",
         "grup.id=a",
     ] {
-        let warnings = distributed(line).unwrap().warnings;
-        assert!(
-            matches!(&warnings[..], [one] if one.to_string().contains("w:1: ")),
-            "{warnings:?}"
-        );
+        assert_warns(&distributed(&format!("{line}\n{LOCAL}")).unwrap(), "w:1: ");
+    }
+}
+
+#[test]
+fn a_worker_that_others_may_need_and_cannot_reach_gets_a_warning() {
+    let advice = "set listeners=http://0.0.0.0:8083";
+    for lines in ["", "listeners=HTTP://:8083", "rest.advertised.host.name=w"] {
+        assert_warns(&distributed(lines).unwrap(), advice);
+    }
+    assert_warns(&standalone("rest.advertised.host.name=w"), advice);
+}
+
+#[test]
+fn keys_of_the_group_and_its_topics_have_an_effect_only_in_distributed_mode() {
+    for line in ["session.timeout.ms=20000", "offset.storage.min.insync.replicas=2", "group.id=g"] {
+        assert_warns(&standalone(line), "has no effect");
+        assert_eq!(distributed(&format!("{line}\n{LOCAL}")).unwrap().warnings, []);
     }
 }
 
@@ -65,8 +94,9 @@ fn what_has_no_effect_gets_a_warning() {
 fn what_the_worker_does_anyway_passes() {
     let lines = "security.protocol=plaintext\nssl.endpoint.identification.algorithm=\n\
         internal.key.converter=org.apache.kafka.connect.json.JsonConverter\ninternal.key.converter.schemas.enable=false\n\
+        producer.partitioner.ignore.keys=false\nconsumer.interceptor.classes=\n\
         producer.bootstrap.servers=localhost:9092\nconnector.client.config.override.policy=All";
-    assert_eq!(distributed(lines).unwrap().warnings, []);
+    assert_eq!(distributed(&format!("{lines}\n{LOCAL}")).unwrap().warnings, []);
 }
 
 #[test]
@@ -87,6 +117,11 @@ fn security_that_the_worker_lacks_and_wrong_values_are_refused_with_their_line()
         "inter.worker.signature.algorithm=HmacSHA512",
         "producer.bootstrap.servers=other:1",
         "internal.value.converter.schemas.enable=true",
+        "consumer.group.id=loaders",
+        "producer.partitioner.class=RoundRobinPartitioner",
+        "producer.partitioner.ignore.keys=TRUE",
+        "producer.interceptor.classes=Encrypt",
+        "consumer.interceptor.classes=Decrypt",
         "bootstrap.servers=localhost",
         "listeners=:8083",
         "rest.port=80830",
@@ -114,4 +149,13 @@ fn providers_give_values_that_no_error_shows() {
     };
     assert_eq!(with("good").unwrap().config.bootstrap, "a:1");
     assert!(!with("bad").unwrap_err().contains("s3cret"));
+}
+
+#[test]
+fn a_standalone_worker_has_no_exactly_once_sources() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let lines = "exactly.once.source.support=enabled\noffset.storage.file.filename=o";
+    std::fs::write(&file, lines).unwrap();
+    let error = WorkerFile::standalone(file.path(), Plugins::builtin()).unwrap_err();
+    assert!(error.to_string().contains("it needs distributed mode"), "{error}");
 }

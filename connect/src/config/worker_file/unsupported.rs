@@ -3,20 +3,20 @@
 //! A key is refused where a worker without it would be less protected than the file asks, or would read or write other data.
 //! Any other gets a warning. No message repeats a value that may be a secret.
 
+use super::Mode;
 use super::keys::{BOOTSTRAP, DEFAULT_BOOTSTRAP};
 use super::listener::NO_TLS;
-use crate::config::worker::topics::{
-    CONFIG_STORAGE, OFFSET_STORAGE, STATUS_STORAGE, is_topic_config,
-};
+use crate::config::group::group_def;
+use crate::config::worker::topics::is_topic_config;
 use crate::config::{Config, ConfigDef, ConfigProblem};
 use crate::runtime::overrides;
 
 pub(super) const NO_CLIENT_SECURITY: &str = "this worker has neither TLS nor SASL for brokers";
+const BY_KEY: &str = "this worker's producers choose a record's partition by its key";
 
 /// Prefixes of keys that converters and providers read.
 const PASSED_ON: [&str; 4] =
     ["key.converter.", "value.converter.", "header.converter.", "config.providers."];
-const TOPICS: [&str; 3] = [CONFIG_STORAGE, OFFSET_STORAGE, STATUS_STORAGE];
 const CLIENTS: [&str; 3] = ["producer.", "consumer.", "admin."];
 
 enum Verdict {
@@ -26,17 +26,27 @@ enum Verdict {
     Refused(String),
 }
 
-/// Looks at each key that `def` does not have.
+/// Looks at each key that `def` does not have, or that `mode` does not use.
 pub(super) fn check(
+    mode: Mode,
     def: &ConfigDef,
     config: &Config,
     problems: &mut Vec<ConfigProblem>,
     warnings: &mut Vec<ConfigProblem>,
 ) {
     let bootstrap = config.get(BOOTSTRAP).map_or(DEFAULT_BOOTSTRAP, |servers| servers.trim());
-    for (key, value) in config.iter().filter(|(key, _)| def.key(key).is_none()) {
+    let group = group_def();
+    for (key, value) in config {
         let problem = |message| ConfigProblem { key: key.clone(), message };
-        match verdict(key, value.trim(), bootstrap) {
+        let is_distributed_only = group.key(key).is_some() || is_topic_config(key);
+        let verdict = if is_distributed_only && mode == Mode::Standalone {
+            Verdict::NoEffect("a standalone worker has no group and no topics of its own")
+        } else if is_distributed_only || def.key(key).is_some() {
+            Verdict::Holds
+        } else {
+            verdict(key, value.trim(), bootstrap)
+        };
+        match verdict {
             Verdict::Holds => {}
             Verdict::NoEffect(why) => warnings.push(problem(format!("{key} has no effect: {why}"))),
             Verdict::Refused(why) => problems.push(problem(format!("{key} is refused: {why}"))),
@@ -46,10 +56,6 @@ pub(super) fn check(
 
 fn verdict(key: &str, value: &str, bootstrap: &str) -> Verdict {
     if PASSED_ON.iter().any(|prefix| key.starts_with(prefix)) {
-        return Verdict::Holds;
-    }
-    let of_topic = TOPICS.iter().find_map(|prefix| key.strip_prefix(prefix));
-    if of_topic.is_some_and(is_topic_config) {
         return Verdict::Holds;
     }
     let only = |allowed: &[&str], why: &str| {
@@ -88,6 +94,14 @@ fn verdict(key: &str, value: &str, bootstrap: &str) -> Verdict {
         ),
         "internal.key.converter.schemas.enable" | "internal.value.converter.schemas.enable" => {
             only(&["false"], "this worker keeps offsets and configurations without schemas")
+        }
+        "group.id" if lower.starts_with("consumer.") => {
+            only(&[""], "each sink keeps its offsets in the group connect-NAME")
+        }
+        "partitioner.class" if lower.starts_with("producer.") => only(&[""], BY_KEY),
+        "partitioner.ignore.keys" if lower.starts_with("producer.") => only(&["false"], BY_KEY),
+        "interceptor.classes" if name != lower => {
+            only(&[""], "this worker's clients have no interceptors")
         }
         "plugin.path" | "plugin.discovery" => {
             Verdict::NoEffect("plugins are built into this worker")

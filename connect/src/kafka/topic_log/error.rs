@@ -1,6 +1,7 @@
 //! [`StoreError`].
 
 use client::{ApiError, ClientError, ConsumeError, ProduceError};
+use protocol::ErrorCode;
 
 /// Why an internal topic cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -11,11 +12,6 @@ pub enum StoreError {
         "the topic {topic} must have cleanup.policy=compact and has {policy}: what the worker keeps there would be lost"
     )]
     NotCompacted { topic: String, policy: String },
-    #[error(
-        "the topic {topic}, which config.storage.topic names, must have a single partition so that every worker reads the \
-         configurations in the same order, and has {partitions}"
-    )]
-    SeveralPartitions { topic: String, partitions: usize },
     #[error("the topic {0} does not exist")]
     NoTopic(String),
     #[error(transparent)]
@@ -26,12 +22,27 @@ pub enum StoreError {
     Produce { topic: String, source: ProduceError },
     #[error("{0} was not read to its end in time")]
     Timeout(String),
-    /// Of a log that has no topic.
-    #[error(transparent)]
-    Save(std::io::Error),
 }
 
 impl StoreError {
+    /// A log without a topic could not save records on the disk.
+    pub(super) fn not_saved(error: &std::io::Error) -> StoreError {
+        Self::with_code(ErrorCode::KAFKA_STORAGE_ERROR, error.to_string())
+    }
+
+    pub(super) fn several_partitions(topic: &str, partitions: usize) -> StoreError {
+        let message = format!(
+            "the topic {topic}, which config.storage.topic names, must have a single partition so that every worker reads the \
+             configurations in the same order, and has {partitions}"
+        );
+        Self::with_code(ErrorCode::INVALID_PARTITIONS, message)
+    }
+
+    /// Kafka's code for a failure, and its cause. Programs match all variants of this enum, so it gets no new ones.
+    fn with_code(code: ErrorCode, message: String) -> StoreError {
+        Self::Client(ApiError { code, message: Some(message) }.into())
+    }
+
     /// Whether making a topic may go well later, for example when its brokers are there again.
     pub(crate) fn is_retriable(&self) -> bool {
         match self {

@@ -43,11 +43,25 @@ impl LocalLog {
             }
             Ok(())
         });
-        writing.await.unwrap_or_else(|error| Err(error.into())).map_err(StoreError::Save)
+        let written = writing.await.unwrap_or_else(|error| Err(error.into()));
+        written.map_err(|error| StoreError::not_saved(&error))
     }
 
     /// Waits for the writes that have begun.
     pub(super) async fn read_to_end(&self) {
         drop(self.reader.lock().await);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn what_cannot_be_saved_is_a_storage_error_with_its_cause() {
+        let save: Save = Arc::new(|_| Err(io::Error::other("the disk is full")));
+        let log = LocalLog::new("log", Box::new(|_| Box::pin(async {})), Some(save));
+        let error = log.write(vec![LogRecord { key: None, value: None }]).await.unwrap_err();
+        assert_eq!(error.to_string(), "KAFKA_STORAGE_ERROR: the disk is full");
     }
 }

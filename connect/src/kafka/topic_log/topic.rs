@@ -86,9 +86,7 @@ impl Topic {
     pub(super) fn check_single_partition(&self) -> Result<(), StoreError> {
         match self.positions.borrow().len() {
             0 | 1 => Ok(()),
-            partitions => {
-                Err(StoreError::SeveralPartitions { topic: self.topic.to_string(), partitions })
-            }
+            partitions => Err(StoreError::several_partitions(&self.topic, partitions)),
         }
     }
 

@@ -1,4 +1,4 @@
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, chown, symlink};
 
 use super::*;
 
@@ -6,7 +6,7 @@ fn record(key: &'static str, value: Option<&'static str>) -> LogRecord {
     LogRecord { key: Some(key.into()), value: value.map(Into::into) }
 }
 
-fn keys(file: &OffsetFile) -> Vec<bytes::Bytes> {
+fn keys(file: &OffsetFile) -> Vec<Bytes> {
     file.records().filter_map(|record| record.key).collect()
 }
 
@@ -55,4 +55,47 @@ fn a_write_that_fails_changes_nothing() {
     fs::remove_dir(dir.path().join("offsets.new")).unwrap();
     file.write(&[record("b", Some("2"))]).unwrap();
     assert_eq!(keys(&file), ["b"]);
+}
+
+#[test]
+fn links_lead_to_a_file_that_does_not_exist_yet_and_not_in_a_circle() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = |name| dir.path().join(name);
+    for (link, target) in [("first", "second"), ("second", "offsets"), ("circle", "circle")] {
+        symlink(target, path(link)).unwrap();
+    }
+    let _file = OffsetFile::open(&path("first")).unwrap();
+    assert!(path("first").is_symlink() && path("second").is_symlink());
+    assert!(matches!(OffsetFile::open(&path("offsets")), Err(OffsetFileError::Locked(_))));
+    assert!(matches!(OffsetFile::open(&path("circle")), Err(OffsetFileError::Io { .. })));
+}
+
+#[test]
+fn the_owner_stays_and_a_lock_that_cannot_be_written_locks() {
+    let dir = tempfile::tempdir().unwrap();
+    let (path, lock) = (dir.path().join("offsets"), dir.path().join("offsets.lock"));
+    fs::write(&path, "").unwrap();
+    fs::write(&lock, "").unwrap();
+    fs::set_permissions(&lock, fs::Permissions::from_mode(0o444)).unwrap();
+    // Root can change the owner; all others cannot write to the lock.
+    let _ = chown(&path, Some(1234), Some(1234));
+    let owner = || fs::metadata(&path).map(|file| (file.uid(), file.gid())).unwrap();
+    let before = owner();
+    let _file = OffsetFile::open(&path).unwrap();
+    assert_eq!(owner(), before);
+    assert!(matches!(OffsetFile::open(&path), Err(OffsetFileError::Locked(_))));
+}
+
+#[test]
+fn a_partition_keeps_the_key_that_kafka_gave_it() {
+    let (kafkas, ours) = (r#"["a",{"filename":"\uD83D\uDE00"}]"#, r#"["a",{"filename":"😀"}]"#);
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("offsets");
+    let entries = |value: &'static str| Entries::from([(kafkas.into(), value.into())]);
+    fs::write(&path, java_map::encode(&entries("1")).unwrap()).unwrap();
+    let mut file = OffsetFile::open(&path).unwrap();
+    file.write(&[record(ours, Some("2"))]).unwrap();
+    assert_eq!(read(&path).unwrap(), entries("2"));
+    file.write(&[record(ours, None)]).unwrap();
+    assert_eq!(read(&path).unwrap(), Entries::new());
 }
