@@ -125,9 +125,12 @@ impl Life {
         stop: &CancellationToken,
     ) -> Option<Membership> {
         let (worker, mut names) = (Arc::clone(&running.worker), self.names.clone());
+        let mut moves = own_group.is_in_use.subscribe();
         loop {
-            if own_group.is_in_use.is_cancelled() {
-                names.group.clone_from(&own_group.id);
+            let has_moved = *moves.borrow_and_update();
+            names.group.clone_from(if has_moved { &own_group.id } else { &self.names.group });
+            if has_moved {
+                own_group.warn();
             }
             let joined = self.keep_trying(|| async { Membership::join(&worker, names.clone()) });
             let Some(membership) = stop.run_until_cancelled(joined).await else {
@@ -141,7 +144,7 @@ impl Life {
                     return Some(membership);
                 }
                 () = membership.serve(self.changes.subscribe()) => {}
-                () = own_group.is_in_use.cancelled(), if names.group != own_group.id => {}
+                _ = moves.changed() => {}
                 () = self.until_replaced(&membership, &worker, own_group) => names = names.renamed(),
             }
             self.release_everything(&worker).await;

@@ -148,7 +148,7 @@ impl Worker {
         let (stop, may_run) = (CancellationToken::new(), CancellationToken::new());
         rest::serve_admin(&herder, config.advertised_url.as_deref(), &stop).await;
         let life = Life {
-            names: Names::new(&config, rest_addr),
+            names: Names::new(&config, settings.group(), rest_addr),
             config,
             settings,
             client_config,
@@ -156,8 +156,14 @@ impl Worker {
             changes,
             may_run: may_run.clone(),
         };
-        let worker = tokio::spawn(live(life, stop.clone()));
-        let rest = http_server::serve(listener, app, rest::LIMITS, stop.clone());
+        // The port stays taken until the tasks have stopped: a worker that gets it replaces this one in the group at once.
+        let ended = CancellationToken::new();
+        let rest = http_server::serve(listener, app, rest::LIMITS, ended.clone());
+        let (life, ends_rest) = (live(life, stop.clone()), ended.drop_guard());
+        let worker = tokio::spawn(async move {
+            life.await;
+            drop(ends_rest);
+        });
         let rest = tokio::spawn(rest);
         tracing::info!(rest = %rest_addr, "Connect worker listens");
         Ok(WorkerHandle { rest_addr, herder, stop, may_run, worker, rest })

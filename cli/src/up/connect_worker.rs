@@ -38,6 +38,8 @@ pub(super) async fn start_connect(
     connect_topics::take(&mut config).map_err(PlatformError::Connect)?;
     let session = || SESSION_TIMEOUT_MS.to_string();
     config.properties.entry("consumer.session.timeout.ms".to_owned()).or_insert_with(session);
+    // The broker is in this process, so an earlier one has ended, whichever port and host name it had.
+    config.properties.entry("worker.instance.name".to_owned()).or_insert_with(|| "up".to_owned());
     let started = connect::Worker::start_idle(config).await;
     let worker = started.map_err(|error| PlatformError::Connect(error.to_string()))?;
     match tokio::time::timeout(READY_TIMEOUT, worker.herder().ready()).await {

@@ -26,6 +26,7 @@ impl Shared {
 
     /// One try. An error about the member's id has been taken note of, so that the next try can succeed.
     pub(super) async fn join_once(&self) -> Result<Assigned, ClientError> {
+        self.protocol.before_join().await;
         let joined = self.join_group().await?;
         let leads = joined.leader == joined.member_id;
         let assignments =

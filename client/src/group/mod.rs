@@ -134,6 +134,11 @@ pub trait GroupProtocol: Send + Sync + std::fmt::Debug + 'static {
     /// The kind of group, such as `consumer` or `connect`.
     fn protocol_type(&self) -> Str;
 
+    /// Comes before every JoinGroup, which waits for it.
+    fn before_join(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
+
     /// Protocols that this member can follow, best first, each with what it has to say. Asked at every join.
     fn protocols(&self) -> Vec<(Str, Bytes)>;
 

@@ -13,6 +13,7 @@
 //! - The leader assigns a job only if no member says that it has the job.
 //! - A member says that it has a job until the job has stopped.
 //! - A member's right to run ends before the coordinator can form a generation without it.
+//! - A suspended job goes on only if no other worker can have had it meanwhile.
 //!
 //! Times are milliseconds of a clock that never goes back, unless they say otherwise.
 

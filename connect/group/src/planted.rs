@@ -11,8 +11,8 @@ pub enum Planted {
     RebalanceTimeoutIgnored,
     /// A worker joins again while revoked jobs are still stopping.
     JoinBeforeStopped,
-    /// A worker leaves the group while its jobs are still stopping.
-    LeaveBeforeStopped,
+    /// Suspended jobs go on whatever generations the worker has missed.
+    ResumedWithoutProof,
     /// A worker starts jobs before it has read the configs that they were assigned by.
     StartBeforeCaughtUp,
     /// Jobs of a lost membership that are still stopping may run under the next one.
@@ -32,7 +32,7 @@ impl Planted {
         Planted::EndedLeaseRenewed,
         Planted::RebalanceTimeoutIgnored,
         Planted::JoinBeforeStopped,
-        Planted::LeaveBeforeStopped,
+        Planted::ResumedWithoutProof,
         Planted::StartBeforeCaughtUp,
         Planted::LeftoversRun,
         Planted::NoRejoinAfterRevocation,

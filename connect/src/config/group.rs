@@ -13,6 +13,7 @@ const HEARTBEAT_INTERVAL_MS: &str = "heartbeat.interval.ms";
 const REBALANCE_TIMEOUT_MS: &str = "rebalance.timeout.ms";
 const MAX_DELAY_MS: &str = "scheduled.rebalance.max.delay.ms";
 const SYNC_TIMEOUT_MS: &str = "worker.sync.timeout.ms";
+const INSTANCE_NAME: &str = "worker.instance.name";
 const KEY_TTL_MS: &str = "inter.worker.key.ttl.ms";
 
 pub(super) fn group_def() -> ConfigDef {
@@ -56,6 +57,11 @@ pub(super) fn group_def() -> ConfigDef {
             1,
             "How long the worker may take to read the config topic to its end in a rebalance, in milliseconds.",
         ))
+        .define(ConfigKey::optional(INSTANCE_NAME, ConfigType::String).doc(
+            Importance::Low,
+            "By what the group knows the worker after a restart; without it, by its host and address. No two running \
+             workers may have the same.",
+        ))
         .define(millis(
             KEY_TTL_MS,
             "3600000",
@@ -76,6 +82,7 @@ pub(crate) struct GroupSettings {
     pub(crate) key_ttl_ms: u64,
     /// Whether the leader writes the config topic in transactions, as exactly-once sources need it to.
     pub(crate) fences_leaders: bool,
+    pub(crate) instance_name: Option<String>,
 }
 
 impl GroupSettings {
@@ -96,10 +103,33 @@ impl GroupSettings {
             sync_timeout_ms: millis(SYNC_TIMEOUT_MS),
             key_ttl_ms: millis(KEY_TTL_MS).into(),
             fences_leaders: !is_word(parsed, EXACTLY_ONCE, "disabled"),
+            instance_name: parsed
+                .text(INSTANCE_NAME)
+                .filter(|name| !name.is_empty())
+                .map(str::to_owned),
         };
-        if settings.heartbeat_interval_ms > settings.session_timeout_ms / 2 {
-            return refuse(HEARTBEAT_INTERVAL_MS, "must be at most half of session.timeout.ms");
+        // The right to run lasts for nine tenths of the shorter timeout.
+        let timeout_ms = settings.session_timeout_ms.min(settings.rebalance_timeout_ms);
+        if u64::from(settings.heartbeat_interval_ms) * 10 >= u64::from(timeout_ms) * 9 {
+            let why = "must be below nine tenths of session.timeout.ms and of rebalance.timeout.ms";
+            return refuse(HEARTBEAT_INTERVAL_MS, why);
         }
         Ok(settings)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_heartbeat_must_come_before_the_right_to_run_ends() {
+        let is_valid = |key: &str, value: &str| {
+            let (parsed, _) = group_def().parse(&[(key.to_owned(), value.to_owned())].into());
+            GroupSettings::new(&parsed).is_ok()
+        };
+        assert!(is_valid(HEARTBEAT_INTERVAL_MS, "6000"));
+        assert!(!is_valid(HEARTBEAT_INTERVAL_MS, "9000"));
+        assert!(!is_valid(REBALANCE_TIMEOUT_MS, "1100"));
     }
 }

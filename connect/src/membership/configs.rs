@@ -7,30 +7,23 @@ use connect_group::{Job, Work};
 use protocol::Str;
 use tokio::sync::watch;
 
-use super::Shared;
+use super::{Admission, Shared};
 use crate::herder::HerderError;
 
 /// How long to wait before the config topic is read again after an error.
-const BACK_OFF: Duration = Duration::from_millis(250);
+pub(super) const BACK_OFF: Duration = Duration::from_millis(250);
 
 /// How often the leader looks whether the session key has expired.
 const KEY_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
-/// What the member was last given.
-#[derive(Debug, Default)]
-pub(super) struct Known {
-    end_offset: i64,
-    work: Work,
-}
-
 impl Shared {
     pub(super) async fn follow_configs(&self, mut changes: watch::Receiver<u64>) {
         loop {
-            while let Err(error) = self.read_configs().await {
+            while let Err(error) = self.catch_up().await {
                 tracing::debug!(%error, "cannot read the config topic; trying again");
                 tokio::time::sleep(BACK_OFF).await;
             }
-            while self.configs.lock().await.work == self.work() {
+            while *self.configs.lock().await == self.work() {
                 tokio::select! {
                     () = self.configs_wanted.notified() => break,
                     changed = changes.changed() => if changed.is_err() { return },
@@ -72,21 +65,36 @@ impl Shared {
         self.workers.lock().len() > 1
     }
 
+    async fn catch_up(&self) -> Result<(), HerderError> {
+        self.read_configs().await?;
+        let awaited = self.member.lock().awaited_offset();
+        if let Some(offset) = awaited
+            && self.end_offset().await? < offset
+        {
+            self.mismatch.lock().is_certain = true;
+            self.admission.send_replace(Admission::OtherConfigTopic);
+        }
+        Ok(())
+    }
+
     async fn read_configs(&self) -> Result<(), HerderError> {
         let mut known = self.configs.lock().await;
         loop {
-            let end_offset = self.end_offset().await?;
+            let offset = self.config_offset();
             self.worker.read_configs().await?;
             let work = self.work();
-            // Otherwise a record has come meanwhile, and the member would not see that its assignment is older.
-            if work == known.work || end_offset != known.end_offset {
-                // Kafka Connect's offset of an empty topic.
-                let offset = if end_offset == 0 { -1 } else { end_offset };
+            // Otherwise a record has come meanwhile, and `work` may be with or without it.
+            if offset == self.config_offset() {
                 self.update(|member, _| member.config_read(offset, work.clone()));
-                *known = Known { end_offset, work };
+                *known = work;
                 return Ok(());
             }
         }
+    }
+
+    /// As Kafka's workers count. The topic ends later if a transaction's marker is last in it.
+    pub(super) fn config_offset(&self) -> i64 {
+        self.worker.config_log.last_offset().map_or(-1, |last| last + 1)
     }
 
     async fn end_offset(&self) -> Result<i64, HerderError> {

@@ -1,7 +1,9 @@
 //! The worker's membership of its group. [`connect_group::Member`] decides; this module connects it to the group's coordinator
 //! (`protocol`), to the herder (`shares`) and to the config topic (`configs`). `names` says which group that is.
 
+mod addresses;
 mod configs;
+mod mismatch;
 mod names;
 mod protocol;
 mod shares;
@@ -11,7 +13,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use client::{GroupConfig, GroupMember};
-use connect_group::{Member, Protocol, Settings, WireError};
+use connect_group::{Member, Protocol, Settings, WireError, Work};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
@@ -30,7 +32,7 @@ pub(crate) enum Admission {
     Refused(String),
     /// Another worker has joined under this one's name.
     Replaced,
-    /// Its leader has another config topic.
+    /// Other workers of the group have another config topic.
     OtherConfigTopic,
 }
 
@@ -49,7 +51,9 @@ struct Shared {
     synced_at: Mutex<Instant>,
     /// The ids of the workers in the last generation that this one has led.
     workers: Mutex<BTreeSet<String>>,
-    configs: tokio::sync::Mutex<configs::Known>,
+    /// The work that `member` was last given.
+    configs: tokio::sync::Mutex<Work>,
+    mismatch: Mutex<mismatch::Mismatch>,
     configs_wanted: Notify,
 }
 
@@ -79,11 +83,12 @@ impl Shared {
     /// Returns whether requests that wait for a leader should look again.
     fn set_role(&self, role: &mut Role, member: &Member, now: u64) -> bool {
         let end = self.instant(member.may_run_until().unwrap_or(now));
-        role.lease.set_end(end);
-        let is_renewed = member.may_run(now) && !role.lease.holds();
-        if is_renewed {
+        let has_held = role.lease.holds();
+        role.lease.set_end((!member.must_drop_jobs()).then_some(end));
+        if member.may_run(now) && role.lease.is_revoked() {
             role.lease = Lease::until(end);
         }
+        let is_renewed = !has_held && role.lease.holds();
         role.requires_signatures = member.protocol().is_none_or(|p| p == Protocol::Sessioned);
         let leader = match member.leader_url() {
             _ if member.is_leader(now) => Leader::This,
@@ -132,6 +137,7 @@ impl Membership {
             synced_at: Mutex::new(origin),
             workers: Mutex::default(),
             configs: tokio::sync::Mutex::default(),
+            mismatch: Mutex::default(),
             configs_wanted: Notify::new(),
         });
         let client = GroupMember::start(&worker.shared.client, config, Arc::clone(&shared) as _);

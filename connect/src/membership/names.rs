@@ -10,12 +10,15 @@ use std::net::SocketAddr;
 
 use crc_fast::CrcAlgorithm;
 use serde_json::json;
-use tokio_util::sync::CancellationToken;
+use tokio::sync::watch;
 
+use crate::config::group::GroupSettings;
 use crate::kafka::LogRecord;
 use crate::worker::WorkerConfig;
 
 const INSTANCE_PREFIX: &str = "vltava-";
+/// Comes before a name that the worker's config gives.
+const NAMED: &str = "named-";
 
 /// A worker's names in its group.
 #[derive(Clone, Debug)]
@@ -27,10 +30,16 @@ pub(crate) struct Names {
     pub(super) instance: String,
     /// How the instance ids of workers with this config topic begin.
     peer_prefix: String,
+    /// How those of them begin that are on this machine.
+    machine_prefix: String,
 }
 
 impl Names {
-    pub(crate) fn new(config: &WorkerConfig, rest_addr: SocketAddr) -> Names {
+    pub(crate) fn new(
+        config: &WorkerConfig,
+        group: &GroupSettings,
+        rest_addr: SocketAddr,
+    ) -> Names {
         let machine = rustix::system::uname();
         let host = machine.nodename().to_string_lossy();
         let url = match &config.advertised_url {
@@ -41,11 +50,17 @@ impl Names {
             }
             None => format!("http://{rest_addr}/"),
         };
-        let topic = crc_fast::checksum(CrcAlgorithm::Crc32Iscsi, config.config_topic.as_bytes());
-        let peer_prefix = format!("{INSTANCE_PREFIX}{topic:08x}-");
+        let sum = |text: &str| crc_fast::checksum(CrcAlgorithm::Crc32Iscsi, text.as_bytes());
+        let peer_prefix = format!("{INSTANCE_PREFIX}{:08x}-", sum(&config.config_topic));
+        let machine_prefix = format!("{peer_prefix}{:08x}-", sum(&host));
+        let instance = match &group.instance_name {
+            Some(name) => format!("{peer_prefix}{NAMED}{name}"),
+            // Two machines may have one name.
+            None => format!("{machine_prefix}{host}-{rest_addr}-{:08x}", sum(&url)),
+        };
         let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
-        let instance = format!("{peer_prefix}{host}-{rest_addr}").replace(|c| !is_allowed(c), "-");
-        Names { group: config.group_id.clone(), url, instance, peer_prefix }
+        let instance = instance.replace(|c| !is_allowed(c), "-");
+        Names { group: config.group_id.clone(), url, instance, peer_prefix, machine_prefix }
     }
 
     /// The worker's id in statuses.
@@ -56,15 +71,34 @@ impl Names {
     /// For a worker whose name another one has taken: to take it back would go on for ever.
     pub(crate) fn renamed(&self) -> Names {
         Names {
-            instance: format!("{}{:016x}", self.peer_prefix, fastrand::u64(..)),
+            instance: format!("{}{:016x}", self.machine_prefix, fastrand::u64(..)),
             ..self.clone()
         }
     }
 
-    /// Whether a member has this worker's config topic. Kafka Connect's own workers are taken to have it.
+    /// Whether an instance id is not that of one of Kafka's workers.
+    pub(super) fn is_ours(instance: Option<&str>) -> bool {
+        instance.is_some_and(|id| id.starts_with(INSTANCE_PREFIX))
+    }
+
+    pub(super) fn is_this(&self, instance: Option<&str>) -> bool {
+        instance == Some(&self.instance)
+    }
+
+    /// Whether a member has this worker's config topic. Kafka's workers are taken to have it, until their offsets show otherwise.
     pub(super) fn is_peer(&self, instance: Option<&str>) -> bool {
-        instance
-            .is_none_or(|id| id.starts_with(&self.peer_prefix) || !id.starts_with(INSTANCE_PREFIX))
+        !Names::is_ours(instance) || instance.is_some_and(|id| self.shows_this_topic(id))
+    }
+
+    /// Whether an instance id, or a member id that begins with it, says that its worker has this one's config topic.
+    pub(super) fn shows_this_topic(&self, id: &str) -> bool {
+        id.starts_with(&self.peer_prefix)
+    }
+
+    /// True also for a worker with a name of its own, which does not show its machine.
+    pub(super) fn is_on_this_machine(&self, instance: Option<&str>) -> bool {
+        let named = format!("{}{NAMED}", self.peer_prefix);
+        instance.is_some_and(|id| id.starts_with(&self.machine_prefix) || id.starts_with(&named))
     }
 }
 
@@ -77,7 +111,7 @@ pub(super) fn worker_id(url: &str) -> &str {
 #[derive(Clone, Debug)]
 pub(crate) struct OwnGroup {
     pub(crate) id: String,
-    pub(crate) is_in_use: CancellationToken,
+    pub(crate) is_in_use: watch::Sender<bool>,
     record_key: String,
 }
 
@@ -85,9 +119,17 @@ impl OwnGroup {
     pub(crate) fn new(config: &WorkerConfig) -> OwnGroup {
         OwnGroup {
             id: format!("{}-{}", config.group_id, config.config_topic),
-            is_in_use: CancellationToken::new(),
+            is_in_use: watch::Sender::new(false),
             record_key: format!("group-instead-of-{}", config.group_id),
         }
+    }
+
+    pub(crate) fn warn(&self) {
+        tracing::warn!(
+            "the worker joins the group {}, not its group.id, until the config topic has a tombstone for the key {}",
+            self.id,
+            self.record_key
+        );
     }
 
     /// The record of the config topic that moves its workers.
@@ -99,7 +141,8 @@ impl OwnGroup {
     pub(crate) fn take(&self, record: &LogRecord) -> bool {
         let is_move = record.key.as_deref() == Some(self.record_key.as_bytes());
         if is_move {
-            self.is_in_use.cancel();
+            let is_in_use = record.value.is_some();
+            self.is_in_use.send_if_modified(|was| std::mem::replace(was, is_in_use) != is_in_use);
         }
         is_move
     }

@@ -1,16 +1,17 @@
 //! What the group's client reports, and what it asks.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use client::{
     ApiError, Assigned, BoxFuture, ClientError, GroupError, GroupProtocol, JoinedMember, LostReason,
 };
-use connect_group::{Heartbeat, PROTOCOL_TYPE, Protocol, Synced, WorkerState};
+use connect_group::{Assignment, Heartbeat, PROTOCOL_TYPE, Protocol, Synced, WorkerState};
 use protocol::{ErrorCode, Str};
 
+use super::configs::BACK_OFF;
 use super::names::worker_id;
-use super::{Admission, Shared};
+use super::{Admission, Names, Shared, addresses};
 
 impl Shared {
     /// The members that have this worker's config topic; their ids are remembered.
@@ -28,21 +29,61 @@ impl Shared {
         members: &[JoinedMember],
     ) -> Result<Vec<(Str, Bytes)>, String> {
         let protocol = Protocol::from_name(protocol).ok_or("the protocol was not offered")?;
-        let peers = self.peers(members);
-        let is_this =
-            |peer: &&&JoinedMember| peer.instance_id.as_deref() == Some(&self.names.instance);
-        let leader = peers.iter().find(is_this).ok_or("the leader is not among the members")?;
+        let mut peers = self.peers(members);
+        let refused = addresses::take_unreachable(&self.names, &mut peers);
+        let leader = peers.iter().find(|peer| self.names.is_this(peer.instance_id.as_deref()));
+        let leader = leader.ok_or("the leader is not among the members")?;
         self.prepare_to_assign().await;
+        self.compare_offsets_of(&peers);
         let states = peers.iter().map(|peer| (&*peer.member_id, &*peer.metadata));
         let assigned =
             self.update(|member, now| member.assign(protocol, &leader.member_id, states, now));
-        let assigned = assigned.map_err(|error| error.to_string())?.into_iter();
-        Ok(assigned.map(|(id, assignment)| (Str::copy(id), assignment.into())).collect())
+        let mut assigned = assigned.map_err(|error| error.to_string())?;
+        for (peer, refusal) in refused {
+            assigned.push((&peer.member_id, refusal.encode(protocol).map_err(|e| e.to_string())?));
+        }
+        Ok(assigned.into_iter().map(|(id, bytes)| (Str::copy(id), bytes.into())).collect())
+    }
+
+    /// As the leader: notes whether one of Kafka's workers has read less than this one.
+    fn compare_offsets_of(&self, peers: &[&JoinedMember]) {
+        let kafkas = peers.iter().filter(|peer| !Names::is_ours(peer.instance_id.as_deref()));
+        let states = kafkas.filter_map(|peer| WorkerState::decode(&peer.metadata).ok());
+        let (least, own) = (states.map(|state| state.config_offset).min(), self.config_offset());
+        self.note_round(least.filter(|least| *least < own).map(|least| vec![least, own]));
+    }
+
+    fn note_round(&self, differing: Option<Vec<i64>>) {
+        let patience = self.worker.shared.settings.group().sync_timeout_ms;
+        let patience = Duration::from_millis(patience.into());
+        self.mismatch.lock().round(differing, patience, Instant::now());
+    }
+
+    /// Asks the coordinator until it answers or refuses.
+    async fn is_group_empty(&self) -> bool {
+        let admin = self.worker.shared.client.admin();
+        loop {
+            match admin.describe_group(&self.names.group).await {
+                Ok(group) => return group.state == "Empty",
+                Err(error) if error.is_retriable() => tokio::time::sleep(BACK_OFF).await,
+                Err(_) => return false,
+            }
+        }
     }
 
     fn take_assignment(&self, assigned: &Assigned) -> Admission {
-        let protocol = Protocol::from_name(&assigned.protocol);
-        let Some(protocol) = protocol.filter(|_| !assigned.data.is_empty()) else {
+        if let Some(sent) =
+            Assignment::decode(&assigned.data).ok().filter(|_| !assigned.is_leader())
+        {
+            if sent.leader_url == self.names.url {
+                self.update(|member, _| member.lost());
+                return Admission::Refused(addresses::refusal(&self.names.url));
+            }
+            let has_failed = sent.failed && !self.names.shows_this_topic(&assigned.leader_id);
+            self.note_round(has_failed.then(|| vec![sent.config_offset]));
+        }
+        let is_foreign = assigned.data.is_empty() || self.mismatch.lock().is_certain;
+        let Some(protocol) = Protocol::from_name(&assigned.protocol).filter(|_| !is_foreign) else {
             self.update(|member, _| member.lost());
             return Admission::OtherConfigTopic;
         };
@@ -65,6 +106,15 @@ impl Shared {
 impl GroupProtocol for Shared {
     fn protocol_type(&self) -> Str {
         Str::from_static(PROTOCOL_TYPE)
+    }
+
+    fn before_join(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {
+            if self.member.lock().is_suspended() {
+                let is_empty = self.is_group_empty().await;
+                self.update(|member, _| member.group_described(is_empty));
+            }
+        })
     }
 
     fn protocols(&self) -> Vec<(Str, Bytes)> {
@@ -100,8 +150,13 @@ impl GroupProtocol for Shared {
         self.member.lock().keeps_while_joining()
     }
 
-    fn lost(&self, _reason: LostReason) {
-        self.update(|member, _| member.lost());
+    fn lost(&self, reason: LostReason) {
+        self.update(|member, _| match reason {
+            LostReason::NotAlive | LostReason::Expelled(ErrorCode::FENCED_INSTANCE_ID) => {
+                member.lost()
+            }
+            _ => member.expelled(),
+        });
     }
 
     fn synced(&self, sent: Instant) {

@@ -75,8 +75,6 @@ impl Shared {
             }
             Action::ReadConfigs => self.configs_wanted.notify_one(),
             Action::Rejoin => client.rejoin(),
-            // The worker stops its herder itself before it leaves.
-            Action::Leave => {}
         }
     }
 

@@ -8,8 +8,14 @@ use crate::api::ConnectError;
 pub trait TaskOwner: std::fmt::Debug + Send + Sync {
     /// Whether the task is still this worker's. It is asked very often and must not block.
     ///
-    /// After the first `false` the run is dropped where it stands, without a last flush or commit, and is reported as stopped.
+    /// After `false` the run is suspended where it stands, until [`TaskOwner::resumes`] returns.
     fn may_run(&self) -> bool;
+
+    /// Waits until it is known whether a suspended run goes on. If not, it is dropped without a last flush or commit, and is
+    /// reported as stopped.
+    fn resumes(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async { false })
+    }
 
     /// Has the leader fence the producers of the connector's earlier tasks. An exactly-once source task calls it before it
     /// creates its own producer.

@@ -34,23 +34,34 @@ impl Supervision {
     }
 
     fn may_run(&self) -> bool {
-        if !self.owner.may_run() {
-            self.is_disowned.store(true, Ordering::Relaxed);
-        }
-        !self.is_disowned.load(Ordering::Relaxed)
+        !self.is_disowned.load(Ordering::Relaxed) && self.owner.may_run()
     }
 
-    /// Runs `work`, and asks the owner each time that it wakes. `None` if it was dropped because the task may not run any more.
+    /// Runs `work`, and asks the owner each time that it wakes. It is suspended while the task may not run. `None` if it was dropped
+    /// because the task will not go on.
     pub(super) async fn while_owned<T>(&self, work: impl Future<Output = T>) -> Option<T> {
         let mut work = pin!(work);
-        std::future::poll_fn(|context| {
-            if self.may_run() { work.as_mut().poll(context).map(Some) } else { Poll::Ready(None) }
-        })
-        .await
+        loop {
+            let ended = std::future::poll_fn(|context| {
+                if self.may_run() {
+                    work.as_mut().poll(context).map(Some)
+                } else {
+                    Poll::Ready(None)
+                }
+            })
+            .await;
+            if ended.is_some() {
+                return ended;
+            }
+            if self.is_disowned.load(Ordering::Relaxed) || !self.owner.resumes().await {
+                self.is_disowned.store(true, Ordering::Relaxed);
+                return None;
+            }
+        }
     }
 
-    /// Comes before each poll, put, flush and commit: the process may have been paused since the task woke. It does not return if
-    /// the task may not run, so that [`Supervision::while_owned`] drops the task here.
+    /// Comes before each poll, put, flush and commit: the process may have been paused since the task woke. It does not return while
+    /// the task may not run, so that [`Supervision::while_owned`] suspends the task here.
     pub(super) async fn check_ownership(&self) {
         while !self.may_run() {
             tokio::task::yield_now().await;

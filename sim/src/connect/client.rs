@@ -65,6 +65,11 @@ impl World {
     }
 
     pub(super) fn send_join(&mut self, process: &mut Process) {
+        if process.member.is_suspended() {
+            process
+                .member
+                .group_described(self.is_connected(process.machine) && self.is_group_empty());
+        }
         let protocols = process.member.protocols().into_iter();
         let client = &mut process.client;
         (client.stage, client.heartbeat) = (Stage::Joining, None);

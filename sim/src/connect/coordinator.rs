@@ -52,6 +52,13 @@ impl World {
         Now { monotonic_ms: self.broker.clock.at(self.now), wall_ms: self.now as i64 }
     }
 
+    /// Whether the group has no members, and its log says so.
+    pub(super) fn is_group_empty(&self) -> bool {
+        let cell = self.broker.coordinator.as_ref().and_then(|c| c.cell(&GROUP));
+        self.broker.committed == self.broker.log.len()
+            && cell.is_some_and(|cell| cell.group.state() == groups::State::Empty)
+    }
+
     pub(super) fn at_coordinator(&mut self, after_ms: u64, event: CoordinatorEvent) {
         self.after(after_ms, Event::Coordinator { epoch: self.broker.epoch, event });
     }

@@ -43,6 +43,8 @@ pub struct Report {
     pub deaths: u64,
     /// Times that a worker was out of the group without having left.
     pub expulsions: u64,
+    /// Times that suspended jobs went on.
+    pub resumptions: u64,
     /// Pauses and partitions of 10 minutes.
     pub long_outages: u64,
     /// Times that another broker became the coordinator.
@@ -60,6 +62,7 @@ impl Report {
         self.starts += other.starts;
         self.deaths += other.deaths;
         self.expulsions += other.expulsions;
+        self.resumptions += other.resumptions;
         self.long_outages += other.long_outages;
         self.failovers += other.failovers;
         self.config_changes += other.config_changes;

@@ -91,7 +91,9 @@ impl World {
         (client.heartbeat, client.session_from) = (None, client.session_from.max(call.sent_at));
         let (protocol, assignment) = (protocol(answer.protocol_name.as_ref())?, &answer.assignment);
         let synced = Synced { generation, protocol, is_leader, assignment, sent_at: call.sent_at };
+        let was_suspended = process.member.is_suspended() && !process.jobs.is_empty();
         process.member.assigned(synced, process.now).map_err(|error| error.to_string())?;
+        self.report.resumptions += u64::from(was_suspended && !process.member.must_drop_jobs());
         let assignment = Assignment::decode(assignment).map_err(|error| error.to_string())?;
         process.assigned_by = assignment.config_offset as usize;
         let (more, fewer) = (assignment.assigned.len(), assignment.revoked.len());
@@ -123,7 +125,10 @@ impl World {
         self.trace(format_args!("worker {} is out of the group: {code:?}", process.machine));
         self.report.expulsions += 1;
         (process.client.generation, process.client.heartbeat) = (None, None);
-        process.member.lost();
+        match code {
+            ErrorCode::FENCED_INSTANCE_ID => process.member.lost(),
+            _ => process.member.expelled(),
+        }
     }
 }
 

@@ -49,7 +49,8 @@ pub(super) struct Process {
     pub(super) assigned_by: usize,
     /// The earliest deadline for which an event waits.
     deadline: Option<u64>,
-    has_left: bool,
+    /// It stops its jobs without asking the member, and then leaves.
+    is_closing: bool,
 }
 
 impl World {
@@ -80,7 +81,7 @@ impl World {
             config_offset,
             assigned_by: 0,
             deadline: None,
-            has_left: false,
+            is_closing: false,
         };
         for event in [WorkerEvent::SendJoin, WorkerEvent::SendHeartbeat, WorkerEvent::Work] {
             self.at_worker(&process, 0, event);
@@ -100,7 +101,8 @@ impl World {
         let Some(mut process) = process.take_if(|process| process.id == id) else { return Ok(()) };
         process.now = clock.at(self.now);
         self.handle(&mut process, event)?;
-        if process.has_left && process.jobs.is_empty() {
+        if process.is_closing && process.jobs.is_empty() {
+            self.send_leave(&mut process);
             self.restart_later(machine);
         } else {
             self.machines[machine].process = Some(process);
@@ -115,7 +117,7 @@ impl World {
             WorkerEvent::Deadline => process.deadline = None,
             WorkerEvent::ReadConfigs => self.read_configs(process),
             WorkerEvent::Stopped(job) => self.job_stopped(process, &job)?,
-            WorkerEvent::ShutDown => process.member.leave(),
+            WorkerEvent::ShutDown => self.shut_down(process),
             WorkerEvent::SendHeartbeat => self.send_heartbeat(process),
             WorkerEvent::SendJoin => self.send_join(process),
             WorkerEvent::Response(id, response) => self.receive(process, id, response)?,
@@ -124,6 +126,10 @@ impl World {
     }
 
     fn poll(&mut self, process: &mut Process) -> Checked {
+        if process.is_closing {
+            self.join_if_ready(process);
+            return Ok(());
+        }
         let mut actions = process.member.poll(process.now);
         while !actions.is_empty() {
             for action in actions {
@@ -132,14 +138,11 @@ impl World {
                     Action::Stop(jobs) => self.stop_jobs(process, jobs),
                     Action::ReadConfigs => self.at_worker(process, 20, WorkerEvent::ReadConfigs),
                     Action::Rejoin => Self::begin_rebalance(process),
-                    Action::Leave => self.leave_group(process),
                 }
             }
             actions = process.member.poll(process.now);
         }
-        if !process.has_left {
-            self.join_if_ready(process);
-        }
+        self.join_if_ready(process);
         if let Some(deadline) = process.member.next_deadline(process.now)
             && process.deadline.is_none_or(|known| deadline < known)
         {
@@ -149,28 +152,27 @@ impl World {
         Ok(())
     }
 
-    /// Leaves the group. The process ends when its last job has.
-    fn leave_group(&mut self, process: &mut Process) {
-        self.trace(format_args!("worker {} leaves", process.machine));
-        self.send_leave(process);
-        process.has_left = true;
+    fn shut_down(&mut self, process: &mut Process) {
+        self.trace(format_args!("worker {} shuts down", process.machine));
+        process.is_closing = true;
+        let running = process.jobs.values().filter(|instance| !instance.is_stopping);
+        let running = running.map(|instance| instance.job.clone()).collect();
+        self.stop_jobs(process, running);
     }
 
     fn read_configs(&mut self, process: &mut Process) {
         let end = self.configs.end();
-        if process.config_offset == end {
-            return;
-        }
         if self.is_connected(process.machine)
             && self.machines[process.machine].stalled_until <= self.now
         {
-            let offset = self.random.usize(process.config_offset + 1..=end);
+            let offset = self.random.usize(end.min(process.config_offset + 1)..=end);
             process.config_offset = offset;
             process.member.config_read(offset as i64, self.configs.work(offset));
+            if offset == end {
+                return;
+            }
         }
-        if process.config_offset < end {
-            let after = self.random.u64(100..3_000);
-            self.at_worker(process, after, WorkerEvent::ReadConfigs);
-        }
+        let after = self.random.u64(100..3_000);
+        self.at_worker(process, after, WorkerEvent::ReadConfigs);
     }
 }

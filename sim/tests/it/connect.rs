@@ -16,7 +16,7 @@ fn no_task_runs_twice_and_all_run_after_healing() {
     // A simulation in which nothing happens shows nothing.
     assert!(total.rebalances > 500 && total.config_changes > 300, "{total:?}");
     assert!(total.deaths > 100 && total.expulsions > 100 && total.failovers > 100, "{total:?}");
-    assert!(total.long_outages > 3, "{total:?}");
+    assert!(total.long_outages > 3 && total.resumptions > 5, "{total:?}");
 }
 
 #[test]

@@ -85,11 +85,6 @@ impl Assignor {
         round
     }
 
-    /// The URL of the worker that has the job after the last round.
-    pub fn owner_url(&self, job: &Job) -> Option<&str> {
-        self.owners.get(job).filter(|url| !self.missing.contains_key(*url)).map(String::as_str)
-    }
-
     /// Forgets the last round: another leader may assign the next.
     pub fn forget(&mut self) {
         self.owners.clear();

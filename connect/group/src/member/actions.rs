@@ -14,38 +14,26 @@ pub enum Action {
     ReadConfigs,
     /// Ask the group client to join again.
     Rejoin,
-    /// Everything has stopped after [`Member::leave`]: leave the group.
-    Leave,
 }
 
 impl Member {
     /// What follows from the events so far, and from the time. Returns each action once.
     pub fn poll(&mut self, now: u64) -> Vec<Action> {
         let mut actions = Vec::new();
-        if self.has_left {
-            return actions;
-        }
+        self.check_lease(now);
         let gives_up = self.catch_up_deadline().is_some_and(|deadline| deadline <= now);
-        let may_run = self.may_run(now) && !self.is_leaving && !gives_up;
-        self.stop_and_start(may_run, &mut actions);
-        let is_idle = self.stopping.is_empty() || planted!(self, LeaveBeforeStopped);
-        if self.is_leaving {
-            if is_idle {
-                self.has_left = true;
-                if !planted!(self, LeaveBeforeStopped) {
-                    self.lost();
-                }
-                actions.push(Action::Leave);
-            }
-            return actions;
+        if !self.is_suspended() {
+            self.stop_and_start(self.may_run(now) && !gives_up, &mut actions);
         }
-        let is_behind = self.is_behind();
-        if let Some(generation) = self.generation.as_mut().filter(|_| is_behind) {
-            if !std::mem::replace(&mut generation.asked_for_configs, true) {
+        let must_catch_up = self.must_catch_up();
+        if let Some(generation) = self.generation.as_mut().filter(|_| must_catch_up) {
+            let is_first = !std::mem::replace(&mut generation.asked_for_configs, true);
+            let leaves = gives_up && self.stopping.is_empty();
+            if is_first || leaves {
                 actions.push(Action::ReadConfigs);
             }
-            if gives_up && is_idle {
-                self.phase = Phase::Behind(generation.assignment.config_offset);
+            if leaves {
+                self.phase = Phase::Behind { has_read: false };
                 self.lost();
             }
         } else if self.wants_to_rejoin(now) {
@@ -65,7 +53,18 @@ impl Member {
 
     /// False while the worker stays out of the group because it cannot read the config topic. All its jobs have stopped.
     pub fn is_alive(&self) -> bool {
-        !matches!(self.phase, Phase::Behind(_))
+        !matches!(self.phase, Phase::Behind { .. })
+    }
+
+    /// The offset of the config topic that the worker is waiting to read.
+    pub fn awaited_offset(&self) -> Option<i64> {
+        let generation = self.generation.as_ref().filter(|_| self.must_catch_up())?;
+        Some(generation.assignment.config_offset)
+    }
+
+    /// An assignment that may be an old one may also be by a config topic that has been deleted since.
+    fn must_catch_up(&self) -> bool {
+        self.is_behind() && self.generation.as_ref().is_some_and(|g| !g.may_be_old)
     }
 
     fn stop_and_start(&mut self, may_run: bool, actions: &mut Vec<Action>) {
@@ -92,7 +91,7 @@ impl Member {
 
     fn wants_to_rejoin(&self, now: u64) -> bool {
         match (self.phase, &self.generation) {
-            (Phase::Behind(offset), _) => self.configs.offset >= offset,
+            (Phase::Behind { has_read }, _) => has_read,
             (Phase::Stable, Some(generation)) => {
                 self.is_outdated(generation)
                     || (generation.lease.end(&self.settings) <= now
@@ -112,7 +111,7 @@ impl Member {
 
     fn catch_up_deadline(&self) -> Option<u64> {
         let generation = self.generation.as_ref()?;
-        (self.phase == Phase::Stable && self.is_behind()).then(|| {
+        (self.phase == Phase::Stable && self.must_catch_up()).then(|| {
             generation.assigned_at.saturating_add(self.settings.catch_up_timeout_ms.into())
         })
     }

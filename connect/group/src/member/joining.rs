@@ -38,7 +38,8 @@ impl Member {
     }
 
     pub(super) fn started_but_not_owned(&self) -> impl Iterator<Item = &Job> {
-        self.stopping.iter().chain(&self.running).filter(|job| !self.owned.contains(job))
+        let started = self.stopping.iter().chain(&self.running);
+        started.filter(|job| !self.owned.contains(job) && !self.is_suspended())
     }
 
     /// The protocols for a JoinGroup that is sent now, best first, each with the worker's state.
@@ -77,6 +78,10 @@ impl Member {
         let decode = |(id, state)| Some((id, WorkerState::decode(state).ok()?));
         let mut members: Vec<(&str, WorkerState)> =
             members.into_iter().filter_map(decode).collect();
+        self.is_alone = members.len() == 1;
+        if let Some(suspension) = &mut self.suspension {
+            suspension.has_assigned = true;
+        }
         members.sort_by(|(a, a_state), (b, b_state)| (&a_state.url, a).cmp(&(&b_state.url, b)));
         let offsets = members.iter().map(|(_, state)| state.config_offset);
         let config_offset = offsets.fold(self.configs.offset, i64::max);
@@ -111,18 +116,21 @@ impl Member {
     /// The assignment cannot be read. The worker then has nothing, and should join again after a while.
     pub fn assigned(&mut self, synced: Synced<'_>, now: u64) -> Result<(), WireError> {
         let mut assignment = Assignment::decode(synced.assignment).inspect_err(|_| self.lost())?;
+        self.check_lease(now);
         let revoked = std::mem::take(&mut assignment.revoked);
         if !synced.protocol.is_cooperative() {
             self.owned.clear();
         }
         self.owned.append(&mut assignment.assigned);
         self.owned.retain(|job| !revoked.contains(job));
+        self.resume_or_drop(&synced);
         if !synced.is_leader {
+            self.is_alone = false;
             self.assignor.forget();
         }
         // A static member that comes back is sent its last assignment again, which holds only what was new then.
-        let may_be_partial = self.settings.is_static && self.generation.is_none();
-        let needs_rejoin = may_be_partial
+        let may_be_old = self.settings.is_static && self.generation.is_none();
+        let needs_rejoin = may_be_old
             || (assignment.failed && synced.is_leader)
             || (!revoked.is_empty() && !planted!(self, NoRejoinAfterRevocation));
         let sent_at = if planted!(self, LeaseFromAnswer) { now } else { synced.sent_at };
@@ -134,6 +142,7 @@ impl Member {
             assignment,
             assigned_at: now,
             needs_rejoin,
+            may_be_old,
             asked_for_configs: false,
             lease: Lease::from_sync(sent_at),
         });

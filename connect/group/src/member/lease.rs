@@ -63,8 +63,7 @@ impl Member {
     /// Jobs may poll, write and commit before this time, and not at all with `None`. Any event may change it.
     pub fn may_run_until(&self) -> Option<u64> {
         let generation = self.generation.as_ref()?;
-        let may_run = self.leftovers.is_empty() || planted!(self, LeftoversRun);
-        may_run.then(|| generation.lease.end(&self.settings))
+        (!self.must_drop_jobs()).then(|| generation.lease.end(&self.settings))
     }
 
     /// Whether jobs may poll, write and commit now.
@@ -72,12 +71,10 @@ impl Member {
         self.may_run_until().is_some_and(|until| now < until)
     }
 
-    /// The worker is out of the group, and others may have its jobs.
-    pub fn lost(&mut self) {
+    pub(super) fn forget_generation(&mut self) {
         self.generation = None;
         self.owned.clear();
         self.assignor.forget();
-        self.mark_leftovers();
         if self.phase == Phase::Stable {
             self.phase = Phase::Joining;
         }

@@ -6,18 +6,20 @@
 //! | the group client | calls |
 //! |---|---|
 //! | is about to join again | [`Member::prepare_join`], then waits for [`Member::may_join`] while heartbeats go on |
+//! | is about to send JoinGroup | [`Member::group_described`], if [`Member::is_suspended`] |
 //! | sends JoinGroup | [`Member::protocols`]; heartbeats go on if [`Member::keeps_while_joining`] |
 //! | leads the generation | [`Member::assign`] |
 //! | has the answer to SyncGroup | [`Member::assigned`] |
 //! | is about to send a heartbeat | [`Member::is_alive`], and leaves the group for as long as that is false |
 //! | has the answer to a heartbeat | [`Member::heartbeat_answered`] |
-//! | is out of the group | [`Member::lost`] |
+//! | is out of the group | [`Member::expelled`] or [`Member::lost`] |
 //!
 //! Every job asks [`Member::may_run_until`] before it polls, writes or commits, also while it stops.
 
 mod actions;
 mod joining;
 mod lease;
+mod suspension;
 
 use crate::assignor::Assignor;
 use crate::{Assignment, Job, Protocol, WireError, Work, wire};
@@ -25,6 +27,7 @@ pub use actions::Action;
 pub use joining::Synced;
 pub use lease::Heartbeat;
 use lease::Lease;
+use suspension::Suspension;
 
 /// What a worker's config says about its membership.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,8 +57,8 @@ enum Phase {
     Joining,
     /// It has the assignment of its generation.
     Stable,
-    /// It is out of the group until it has read the config topic to this offset.
-    Behind(i64),
+    /// It is out of the group until it has read the config topic again.
+    Behind { has_read: bool },
 }
 
 /// The last generation whose assignment the member got.
@@ -69,6 +72,8 @@ struct Generation {
     assigned_at: u64,
     /// The assignment itself calls for another round.
     needs_rejoin: bool,
+    /// The coordinator may have repeated the assignment of an earlier membership.
+    may_be_old: bool,
     asked_for_configs: bool,
     lease: Lease,
 }
@@ -94,10 +99,11 @@ pub struct Member {
     /// Started, and not asked to stop.
     running: Work,
     stopping: Work,
-    /// Those of `stopping` that other workers may have by now.
+    /// Started jobs that other workers may have by now.
     leftovers: Work,
-    is_leaving: bool,
-    has_left: bool,
+    /// No other worker was in the last generation that this one has assigned.
+    is_alone: bool,
+    suspension: Option<Suspension>,
     pub(crate) assignor: Assignor,
     #[cfg(feature = "planted")]
     pub(crate) planted: Option<crate::Planted>,
@@ -122,8 +128,8 @@ impl Member {
             running: Work::new(),
             stopping: Work::new(),
             leftovers: Work::new(),
-            is_leaving: false,
-            has_left: false,
+            is_alone: false,
+            suspension: None,
             #[cfg(feature = "planted")]
             planted: None,
         })
@@ -140,6 +146,9 @@ impl Member {
             self.configs.changed_at = offset;
         }
         self.configs.offset = offset;
+        if let Phase::Behind { has_read } = &mut self.phase {
+            *has_read = true;
+        }
     }
 
     /// A job of an [`Action::Stop`] has ended, or was cancelled so that it can do nothing more. A job that fails by
@@ -147,11 +156,6 @@ impl Member {
     pub fn stopped(&mut self, job: &Job) {
         self.stopping.remove(job);
         self.leftovers.remove(job);
-    }
-
-    /// The worker shuts down: it stops its jobs, and then gets [`Action::Leave`].
-    pub fn leave(&mut self) {
-        self.is_leaving = true;
     }
 
     /// What the group has given to this worker, whether it runs already or not.
@@ -177,19 +181,6 @@ impl Member {
     /// Where requests for the leader go.
     pub fn leader_url(&self) -> Option<&str> {
         self.generation.as_ref().map(|generation| generation.assignment.leader_url.as_str())
-    }
-
-    /// The URL of the worker that has a job. Only the leader knows.
-    pub fn owner_url(&self, job: &Job) -> Option<&str> {
-        self.assignor.owner_url(job)
-    }
-
-    /// Whether jobs may be about to move, so that a request which depends on their worker should be tried again.
-    pub fn is_rebalancing(&self) -> bool {
-        self.phase != Phase::Stable
-            || self.generation.as_ref().is_none_or(|generation| {
-                generation.assignment.failed || self.is_behind() || self.is_outdated(generation)
-            })
     }
 
     /// Whether the worker has yet to read the configs that its assignment was made by.

@@ -11,7 +11,6 @@ fn the_eager_leader_deals_out_connectors_and_then_tasks() {
     let round = assignor.assign(Protocol::Eager, &work("a b c a-0 b-0 b-1"), &workers, 0);
     assert_eq!(round.changes[0].assigned, work("a c b-0"));
     assert_eq!(round.changes[1].assigned, work("b a-0 b-1"));
-    assert_eq!(assignor.owner_url(&Job::Connector("b".into())), Some("w1"));
 }
 
 #[test]
@@ -35,7 +34,6 @@ fn jobs_wait_for_a_missing_worker_until_the_delay_is_over() {
     let mut group = Group::new(connectors(3, 3), 3);
     let gone = group.workers.remove(1);
     assert_eq!(group.round().delay_ms, DELAY_MS);
-    assert_eq!(group.assignor.owner_url(gone.owned.first().unwrap()), None);
     group.now = 400;
     group.configured.extend(work("new new-0"));
     let round = group.round();

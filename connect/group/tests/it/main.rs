@@ -5,6 +5,7 @@ mod assignor_random;
 mod group;
 mod lease;
 mod member;
+mod suspension;
 mod wire;
 
 use connect_group::{Job, TaskId, Work};

@@ -1,11 +1,11 @@
-use connect_group::Action::{Leave, ReadConfigs, Rejoin, Start, Stop};
+use connect_group::Action::{ReadConfigs, Rejoin, Start, Stop};
 use connect_group::{Assignment, Member, Protocol, Settings, Synced, Work, WorkerState};
 
 use crate::work;
 
 const OFFSET: i64 = 5;
 
-fn settings() -> Settings {
+pub(crate) fn settings() -> Settings {
     Settings {
         url: "http://me/".into(),
         protocol: Protocol::Sessioned,
@@ -17,7 +17,7 @@ fn settings() -> Settings {
     }
 }
 
-fn new_member(settings: Settings) -> Member {
+pub(crate) fn new_member(settings: Settings) -> Member {
     let mut member = Member::new(settings).unwrap();
     member.config_read(OFFSET, work("a a-0 a-1"));
     member
@@ -86,7 +86,6 @@ fn only_new_or_deleted_jobs_make_a_worker_join_again() {
     assert_eq!(member.poll(1), []);
     member.config_read(OFFSET + 2, work("a"));
     assert_eq!(member.poll(1), [Stop(work("a-0")), Rejoin]);
-    assert!(member.is_rebalancing());
 }
 
 #[test]
@@ -105,9 +104,9 @@ fn a_worker_catches_up_before_it_starts_and_leaves_if_it_cannot() {
     assert_eq!(member.poll(3_000), [Stop(work("a a-0"))]);
     assert!(member.is_alive(), "until its jobs have stopped");
     stopped(&mut member, "a a-0");
-    assert_eq!(member.poll(3_001), []);
+    assert_eq!(member.poll(3_001), [ReadConfigs]);
     assert!(!member.is_alive());
-    member.config_read(9, work("a"));
+    member.config_read(OFFSET, work("a"));
     assert_eq!(member.poll(3_002), [Rejoin]);
     assert!(member.is_alive());
 }
@@ -149,13 +148,8 @@ fn a_static_member_does_not_take_its_first_assignment_for_complete() {
 }
 
 #[test]
-fn a_worker_leaves_when_its_jobs_have_stopped() {
-    let mut member = running();
-    member.leave();
-    assert_eq!(member.poll(1), [Stop(work("a a-0"))]);
-    assert!(member.may_run(1), "they commit their positions");
-    assert_eq!(claims(&mut member), work("a a-0"));
-    stopped(&mut member, "a a-0");
-    assert_eq!(member.poll(2), [Leave]);
-    assert_eq!(member.poll(3), []);
+fn a_static_member_does_not_wait_for_the_configs_of_an_old_assignment() {
+    let mut member = new_member(Settings { is_static: true, ..settings() });
+    sync(&mut member, Assignment { config_offset: 50, ..assignment("a", "") }, 0);
+    assert_eq!((member.poll(0), member.awaited_offset()), (vec![Rejoin], None));
 }

@@ -33,6 +33,10 @@ impl TaskOwner for Owner {
         self.lease.holds()
     }
 
+    fn resumes(&self) -> BoxFuture<'_, bool> {
+        Box::pin(self.lease.is_extended())
+    }
+
     fn fence_predecessors(&self) -> BoxFuture<'_, Result<(), ConnectError>> {
         Box::pin(async {
             let fenced = self.worker.fence_earlier_tasks(&self.id.connector, Forward::Twice).await;

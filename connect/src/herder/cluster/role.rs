@@ -1,42 +1,48 @@
 //! Who leads the group, and until when this worker may run what it was assigned.
 
-use std::sync::Arc;
 use std::time::Instant;
 
-use parking_lot::Mutex;
+use tokio::sync::watch;
 
-/// A worker's right to run its connectors and tasks. Once it has ended, it stays so: what is assigned later has a new one.
+/// A worker's right to run its connectors and tasks. It may run out and be extended later. Once it is revoked, it stays
+/// so: what is assigned later has a new one.
 #[derive(Clone, Debug)]
 pub(crate) enum Lease {
     /// The worker has no group.
     Unlimited,
-    /// The time before which the coordinator does not expel the worker.
-    Until(Arc<Mutex<Instant>>),
+    /// The time before which the coordinator does not expel the worker; none when the lease is revoked.
+    Until(watch::Sender<Option<Instant>>),
 }
 
 impl Lease {
     pub(crate) fn until(end: Instant) -> Lease {
-        Lease::Until(Arc::new(Mutex::new(end)))
+        Lease::Until(watch::Sender::new(Some(end)))
     }
 
     pub(crate) fn holds(&self) -> bool {
         match self {
             Lease::Unlimited => true,
-            Lease::Until(end) => {
-                let end = end.lock();
-                Instant::now() < *end
-            }
+            Lease::Until(end) => end.borrow().is_some_and(|end| Instant::now() < end),
         }
     }
 
-    /// Moves the end, earlier or later, unless it has passed.
-    pub(crate) fn set_end(&self, new: Instant) {
+    pub(crate) fn is_revoked(&self) -> bool {
+        matches!(self, Lease::Until(end) if end.borrow().is_none())
+    }
+
+    /// Moves the end, earlier or later, or revokes the lease with `None`.
+    pub(crate) fn set_end(&self, new: Option<Instant>) {
         if let Lease::Until(end) = self {
-            let mut end = end.lock();
-            if Instant::now() < *end {
-                *end = new;
-            }
+            end.send_modify(|end| *end = end.and(new));
         }
+    }
+
+    /// Waits until the lease holds or is revoked, and returns whether it holds.
+    pub(crate) async fn is_extended(&self) -> bool {
+        let Lease::Until(end) = self else { return true };
+        let mut end = end.subscribe();
+        let decided = end.wait_for(|end| end.is_none_or(|end| Instant::now() < end)).await;
+        decided.is_ok_and(|end| end.is_some())
     }
 }
 
@@ -84,12 +90,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lease_that_has_ended_is_not_extended() {
+    fn a_lease_that_is_revoked_is_not_extended() {
         let later = Instant::now() + Duration::from_secs(3600);
         let lease = Lease::until(later);
         assert!(lease.holds());
-        lease.set_end(Instant::now());
-        lease.set_end(later);
+        lease.set_end(None);
+        lease.set_end(Some(later));
         assert!(!lease.holds());
     }
 }

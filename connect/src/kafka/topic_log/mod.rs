@@ -66,6 +66,14 @@ impl TopicLog {
         }
     }
 
+    /// The offset of the last record that the reader has, or is being given. For a topic with one partition.
+    pub(crate) fn last_offset(&self) -> Option<i64> {
+        match &self.0 {
+            Backing::Topic(topic) => *topic.last_offset.borrow(),
+            Backing::Local(_) => None,
+        }
+    }
+
     /// Checks that all records have one order.
     ///
     /// # Errors

@@ -24,6 +24,7 @@ pub(super) struct Topic {
     producer: Producer,
     topic: Str,
     positions: watch::Receiver<Positions>,
+    pub(super) last_offset: watch::Receiver<Option<i64>>,
     _tail: std::sync::Arc<DropGuard>,
 }
 
@@ -67,12 +68,14 @@ impl Topic {
             .collect();
         consumer.assign(assigned);
         let stop = CancellationToken::new();
-        tokio::spawn(tail(consumer, topic.clone(), reader, sender, stop.clone()));
+        let (offsets, last_offset) = watch::channel(None);
+        tokio::spawn(tail(consumer, topic.clone(), reader, sender, offsets, stop.clone()));
         let log = Topic {
             client: client.clone(),
             producer: producer.clone(),
             topic,
             positions,
+            last_offset,
             _tail: std::sync::Arc::new(stop.drop_guard()),
         };
         log.read_to_end().await?;
@@ -178,6 +181,7 @@ async fn tail(
     topic: Str,
     mut reader: Reader,
     positions: watch::Sender<Positions>,
+    last_offset: watch::Sender<Option<i64>>,
     stop: CancellationToken,
 ) {
     let mut failing = false;
@@ -198,6 +202,7 @@ async fn tail(
         };
         failing = false;
         for record in records {
+            last_offset.send_replace(Some(record.offset));
             reader(LogRecord { key: record.key, value: record.value }).await;
         }
         // The consumer's, not the records': the log may end behind records that have expired.

@@ -1,10 +1,12 @@
 //! Several workers in one group.
 
+mod alone;
 mod exactly_once;
 mod forwarding;
 mod probe;
 mod proxy;
 mod sharing;
+mod strangers;
 
 use std::collections::BTreeMap;
 

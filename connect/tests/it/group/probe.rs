@@ -15,6 +15,7 @@ pub(super) const PLUGIN: Plugin = Plugin::Source("Probe", || Box::new(Probe));
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Runs {
     pub(super) starts: u32,
+    pub(super) polls: u32,
     pub(super) now: u32,
     pub(super) most_at_once: u32,
 }
@@ -66,6 +67,7 @@ impl SourceTask for ProbeTask {
     }
 
     fn poll(&mut self) -> BoxFuture<'_, Result<Vec<SourceRecord>, ConnectError>> {
+        RUNS.lock().get_mut(self.0.as_ref().unwrap()).unwrap().polls += 1;
         Box::pin(async {
             tokio::time::sleep(Duration::from_millis(100)).await;
             Ok(Vec::new())

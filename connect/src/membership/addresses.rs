@@ -1,0 +1,52 @@
+//! The leader assigns nothing to a worker that the others cannot reach at its URL, or that cannot reach the leader.
+//!
+//! It sends such a worker its own URL as the leader's, which no other follower gets.
+
+use std::collections::BTreeSet;
+
+use client::JoinedMember;
+use connect_group::{Assignment, WorkerState};
+
+use super::Names;
+use super::names::worker_id;
+
+/// Why a worker gets nothing, and what to do about it.
+pub(super) fn refusal(url: &str) -> String {
+    format!(
+        "another worker advertises {url} too, or the leader is on another machine and one of them advertises a loopback \
+         address; give each worker an address that the others reach, with --rest-listen and --advertise-url, or with \
+         listeners and rest.advertised.host.name"
+    )
+}
+
+/// Takes the workers that get nothing out of `peers`, and returns them with their assignments. For the leader.
+pub(super) fn take_unreachable<'a>(
+    leader: &Names,
+    peers: &mut Vec<&'a JoinedMember>,
+) -> Vec<(&'a JoinedMember, Assignment)> {
+    let others = peers.iter().filter(|peer| !leader.is_this(peer.instance_id.as_deref()));
+    let mut states: Vec<_> = others
+        .filter_map(|peer| Some((*peer, WorkerState::decode(&peer.metadata).ok()?)))
+        .collect();
+    // A worker that has jobs must stay, or they would be assigned twice. Kafka's workers would not understand the answer.
+    let stays = |peer: &JoinedMember, state: &WorkerState| {
+        !Names::is_ours(peer.instance_id.as_deref())
+            || state.assignment.as_ref().is_some_and(|last| !last.assigned.is_empty())
+    };
+    states.sort_by_key(|(peer, state)| (!stays(peer, state), peer.instance_id.clone()));
+    let (mut urls, mut refused) = (BTreeSet::from([leader.url.clone()]), Vec::new());
+    for (peer, state) in states {
+        let is_apart = !leader.is_on_this_machine(peer.instance_id.as_deref())
+            && (is_loopback(&leader.url) || is_loopback(&state.url));
+        let is_taken = !urls.insert(state.url.clone());
+        if (is_apart || is_taken) && !stays(peer, &state) {
+            peers.retain(|kept| kept.member_id != peer.member_id);
+            refused.push((peer, Assignment { leader_url: state.url, ..Assignment::default() }));
+        }
+    }
+    refused
+}
+
+fn is_loopback(url: &str) -> bool {
+    ["127.", "localhost:", "[::1]"].iter().any(|host| worker_id(url).starts_with(host))
+}
