@@ -153,7 +153,7 @@ impl GroupProtocol for Shared {
     fn lost(&self, reason: LostReason) {
         self.update(|member, _| match reason {
             LostReason::NotAlive | LostReason::Expelled(ErrorCode::FENCED_INSTANCE_ID) => {
-                member.lost()
+                member.lost();
             }
             _ => member.expelled(),
         });
