@@ -102,8 +102,7 @@ impl Life {
         });
         let opening = async {
             let of_offsets = spec(OFFSET_STORAGE, &config.offset_topic, config.offset_partitions);
-            let offsets =
-                OffsetStore::start_counting(client, producer, &of_offsets, skipped).await?;
+            let offsets = OffsetStore::open(client, producer, &of_offsets, skipped).await?;
             // Before the statuses: the deletion of an earlier connector of the same name must not remove any.
             let configs = spec(CONFIG_STORAGE, &config.config_topic, 1);
             let configs = TopicLog::start(client, producer, &configs, of_configs).await?;

@@ -211,8 +211,12 @@ impl Cursor {
         (self.is_idle(now) && !self.unchecked).then(|| self.ticket(id, offset))
     }
 
-    pub(super) fn has_room(&self, room: usize) -> bool {
-        self.buffer.bytes() < room
+    pub(super) fn buffered_bytes(&self) -> usize {
+        self.buffer.bytes()
+    }
+
+    pub(super) fn leader(&self) -> Option<i32> {
+        self.leader
     }
 
     pub(super) fn set_busy(&mut self) {

@@ -99,14 +99,14 @@ impl Fetcher {
     fn start_work(&mut self) -> Option<Instant> {
         let now = Instant::now();
         let snapshot = self.shared.client.snapshot();
-        let (lost, tickets, full, next) = {
+        let (lost, tickets, full, allowance, next) = {
             let mut state = self.shared.state.lock();
             state.partitions.follow(|partition| snapshot.leadership(partition));
             self.check(state.partitions.take_checks(now));
             let lost = state.partitions.take_searches(now);
             let room = self.room();
             let (tickets, full) = state.partitions.fetchable(room, now);
-            (lost, tickets, full, state.partitions.next_delay(now))
+            (lost, tickets, full, state.fetch_allowance(), state.partitions.next_delay(now))
         };
         if !lost.is_empty() {
             let shared = Arc::clone(&self.shared);
@@ -127,8 +127,10 @@ impl Fetcher {
             }
         }
         self.delay(&leaderless, NO_LEADER_PAUSE);
-        for (node, tickets) in by_leader {
-            self.fetch(node, tickets, full.contains(&node));
+        if let Some(max_bytes) = allowance {
+            for (node, tickets) in by_leader {
+                self.fetch(node, tickets, full.contains(&node), max_bytes);
+            }
         }
         self.refresh_when_old(now);
         self.refresh();
@@ -166,7 +168,7 @@ impl Fetcher {
         }
     }
 
-    fn fetch(&mut self, node: i32, tickets: Vec<Ticket>, crowded: bool) {
+    fn fetch(&mut self, node: i32, tickets: Vec<Ticket>, crowded: bool, max_bytes: usize) {
         self.shared.state.lock().partitions.set_busy(&tickets);
         self.fetching.insert(node);
         let config = &self.shared.config;
@@ -174,7 +176,7 @@ impl Fetcher {
             true => config.fetch_max_wait_ms.min(WAIT_BESIDE_FULL_MS),
             false => config.fetch_max_wait_ms,
         };
-        let (request, max_version) = request(&self.shared, &tickets, max_wait_ms);
+        let (request, max_version) = request(&self.shared, &tickets, max_wait_ms, max_bytes);
         let timeout = Duration::from_millis(max_wait_ms.into()) + ANSWER_GRACE;
         let (client, lane) = (self.shared.client.clone(), self.lane);
         self.events.push(Box::pin(async move {
@@ -341,7 +343,12 @@ fn is_to_be_waited_for(error: &ClientError) -> bool {
     code == Some(ErrorCode::UNKNOWN_TOPIC_ID) || code == Some(ErrorCode::UNSTABLE_OFFSET_COMMIT)
 }
 
-fn request(shared: &Shared, tickets: &[Ticket], max_wait_ms: u32) -> (FetchRequest, i16) {
+fn request(
+    shared: &Shared,
+    tickets: &[Ticket],
+    max_wait_ms: u32,
+    max_bytes: usize,
+) -> (FetchRequest, i16) {
     let bound = |value: u32| i32::try_from(value).unwrap_or(i32::MAX);
     let config = &shared.config;
     let parts = tickets.iter().map(|t| {
@@ -362,7 +369,7 @@ fn request(shared: &Shared, tickets: &[Ticket], max_wait_ms: u32) -> (FetchReque
     let request = FetchRequest {
         max_wait_ms: bound(max_wait_ms),
         min_bytes: bound(config.fetch_min_bytes),
-        max_bytes: bound(config.fetch_max_bytes),
+        max_bytes: bound(config.fetch_max_bytes.min(u32::try_from(max_bytes).unwrap_or(u32::MAX))),
         isolation_level: config.isolation.code(),
         topics,
         ..Default::default()

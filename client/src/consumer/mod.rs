@@ -7,6 +7,7 @@
 
 mod assignor;
 mod buffer;
+mod buffer_limit;
 mod config;
 mod cursor;
 mod error;
@@ -157,6 +158,8 @@ struct State {
     listener: Option<Arc<dyn RebalanceListener>>,
     member: Option<GroupMember>,
     partitions: Partitions,
+    /// See [`Consumer::limit_buffer`].
+    buffer_limit: Option<usize>,
     rebalance: Rebalance,
     /// The one of a classic group in which the partitions were assigned.
     generation: i32,
@@ -441,6 +444,7 @@ impl State {
             listener: None,
             member: None,
             partitions: Partitions::default(),
+            buffer_limit: None,
             rebalance: Rebalance::None,
             generation: wire::NO_GENERATION,
             announced: Vec::new(),

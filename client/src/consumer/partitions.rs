@@ -23,6 +23,8 @@ struct Partition {
     given_topic_id: Uuid,
     /// Leader epoch of the last records that the caller got; -1 before the first.
     given_epoch: i32,
+    /// The number of the last fetch that began with this partition; 0 before the first.
+    last_first_in: u64,
     cursor: Cursor,
 }
 
@@ -42,6 +44,8 @@ pub(super) struct Partitions {
     /// Whose records come first at the next poll.
     turn: usize,
     versions: u64,
+    /// How many fetches were sent.
+    fetches: u64,
 }
 
 impl Partitions {
@@ -60,6 +64,7 @@ impl Partitions {
                     paused: false,
                     given_topic_id: Uuid::ZERO,
                     given_epoch: -1,
+                    last_first_in: 0,
                     cursor: Cursor::new(Uuid::ZERO, Start::Committed, self.next_version()),
                 },
             };
@@ -216,16 +221,36 @@ impl Partitions {
 
     /// Fetches that could be sent now; and the leaders of the partitions that are not fetched only because they have as much
     /// as `room` bytes.
+    ///
+    /// The partitions take turns at being first: a broker fills its answer in this order, and only the first partition with
+    /// records gets a batch that is above the limits.
     pub(super) fn fetchable(&self, room: usize, now: Instant) -> (Vec<Ticket>, HashSet<i32>) {
         let open = self.all.iter().filter(|p| !p.paused);
         let fetches = open.filter_map(|p| Some((p, p.cursor.next_fetch(&p.id, now)?)));
-        let (room, full): (Vec<_>, Vec<_>) = fetches.partition(|(p, _)| p.cursor.has_room(room));
+        let (mut room, full): (Vec<_>, Vec<_>) =
+            fetches.partition(|(p, _)| p.cursor.buffered_bytes() < room);
+        room.sort_by_key(|(p, _)| p.last_first_in);
         let tickets = room.into_iter().map(|(_, ticket)| ticket).collect();
         (tickets, full.into_iter().filter_map(|(_, ticket)| ticket.leader).collect())
     }
 
-    /// These fetches are sent.
+    /// The bytes that were fetched and are not given out yet, without those of paused partitions.
+    pub(super) fn buffered_bytes(&self) -> usize {
+        self.all.iter().filter(|p| !p.paused).map(|p| p.cursor.buffered_bytes()).sum()
+    }
+
+    /// How many brokers lead the partitions.
+    pub(super) fn count_leaders(&self) -> usize {
+        self.all.iter().filter_map(|p| p.cursor.leader()).collect::<HashSet<_>>().len()
+    }
+
+    /// These fetches are sent in one request.
     pub(super) fn set_busy(&mut self, tickets: &[Ticket]) {
+        self.fetches += 1;
+        let fetch = self.fetches;
+        if let Some(first) = tickets.first().and_then(|ticket| self.asker(ticket)) {
+            first.last_first_in = fetch;
+        }
         for ticket in tickets {
             if let Some(cursor) = self.sender(ticket) {
                 cursor.set_busy();

@@ -363,3 +363,15 @@ fn a_marker_has_an_epoch_of_its_own() {
     assert_eq!((p.epoch_before(&id(0), 11), p.epoch_before(&id(0), 10)), (5, 3));
     assert_eq!(p.leader_epoch(&id(0)), Some(3), "of the records that were given out");
 }
+
+#[test]
+fn each_partition_in_turn_is_the_first_of_a_fetch() {
+    let mut p = partitions(3);
+    let mut first = Vec::new();
+    for _ in 0..6 {
+        let tickets = fetch(&mut p);
+        first.push(tickets[0].partition.partition);
+        tickets.iter().for_each(|ticket| p.take_fetched(ticket, Fetched::default()));
+    }
+    assert_eq!(first, [0, 1, 2, 0, 1, 2]);
+}

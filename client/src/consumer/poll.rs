@@ -79,8 +79,9 @@ impl Consumer {
                     Vec::new()
                 }
             };
+            // Also without records there may be room now: for example, those of an aborted transaction were dropped.
+            shared.fetch.notify_one();
             if !records.is_empty() {
-                shared.fetch.notify_one();
                 return Ok(records);
             }
             tokio::select! {

@@ -117,3 +117,22 @@ async fn an_offset_that_does_not_exist() {
     lenient.seek(&partition, 1000).unwrap();
     assert_eq!(texts(&poll_until(&lenient, 10).await), numbered(10));
 }
+
+#[tokio::test]
+async fn a_limited_buffer_holds_one_large_batch_at_a_time_and_starves_no_partition() {
+    let cluster = Cluster::start().await;
+    let (client, topic) = (cluster.client(), cluster.topic(3).await);
+    for partition in [0, 1, 2].repeat(6) {
+        write(&client, &topic, partition, &["x".repeat(10_000)]).await;
+    }
+    let consumer = Consumer::new(&client, from_start());
+    consumer.limit_buffer(1000);
+    consumer.assign((0..3).map(|p| TopicPartition::new(topic.clone(), p)).collect());
+    let mut order = Vec::new();
+    while order.len() < 18 {
+        let records = consumer.poll(Duration::from_secs(60)).await.unwrap();
+        assert_eq!(records.len(), 1);
+        order.push(records[0].partition);
+    }
+    assert!((0..3).all(|partition| order[..6].contains(&partition)), "{order:?}");
+}

@@ -78,6 +78,12 @@ pub trait SourceTask: Send {
         false
     }
 
+    /// Whether the last poll was empty because the source fails or has not answered yet, and not because it has nothing new. A task
+    /// that returns true for long is shown as stalled.
+    fn is_waiting_for_source(&self) -> bool {
+        false
+    }
+
     /// What the task waits for, when a person should know (`waits for file a.txt, which does not exist`).
     fn note(&self) -> Option<String> {
         None

@@ -101,7 +101,8 @@ impl Herder {
                 if self.settings.tasks.exactly_once {
                     started.fence_earlier_tasks(name, self.forward).await?;
                 }
-                let store = source_offsets::store(&started.shared, name, &config).await?;
+                let store =
+                    source_offsets::store(&started.shared, name, &self.entry(name)?.config).await?;
                 Ok(source_offsets::alter(&started.shared, &store, name, offsets).await?)
             }
             Some((_, AnyConnector::Sink(sink))) => {

@@ -5,7 +5,7 @@ use crate::config::{Config, ConfigDef, ConfigInfos, ConfigProblem, WorkerSetting
 use crate::plugins::{AnyConnector, PluginKind, Plugins};
 use crate::runtime::converters::Converters;
 pub use crate::runtime::keys::full_def;
-use crate::runtime::{exactly_once, overrides, subscription};
+use crate::runtime::{exactly_once, overrides, source_offsets, subscription};
 use crate::transforms::{self, Chain};
 
 /// The definition that belongs to a configuration, when its class is known.
@@ -36,7 +36,7 @@ pub(super) fn validate_change(
     let missing = settings.providers().missing(config, stored);
     let resolved =
         if missing.is_empty() { settings.providers().resolve(config) } else { Err(missing) };
-    let problems = match resolved {
+    let mut problems = match resolved {
         Ok(resolved) => resolved.hidden.in_problems(problems(
             plugins,
             settings,
@@ -46,6 +46,9 @@ pub(super) fn validate_change(
         )),
         Err(problems) => problems,
     };
+    if connector.kind() == PluginKind::Source {
+        problems.extend(source_offsets::own_topic(settings, config).err());
+    }
     ConfigInfos::with_problems(
         class,
         &def.extend(transforms::def(plugins, config)),

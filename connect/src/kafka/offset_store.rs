@@ -46,11 +46,14 @@ impl OffsetStore {
         producer: &Producer,
         spec: &TopicSpec,
     ) -> Result<OffsetStore, StoreError> {
-        Self::start_counting(client, producer, spec, Counter::default()).await
+        let store = Self::open(client, producer, spec, Counter::default()).await?;
+        store.refresh().await?;
+        Ok(store)
     }
 
-    /// As [`OffsetStore::start`]; `skipped` counts the records that cannot be read.
-    pub(crate) async fn start_counting(
+    /// As [`OffsetStore::start`], without waiting for the end: a task that was killed may have left a transaction open there, which
+    /// only its successor aborts. `skipped` counts the records that cannot be read.
+    pub(crate) async fn open(
         client: &Client,
         producer: &Producer,
         spec: &TopicSpec,
@@ -58,7 +61,7 @@ impl OffsetStore {
     ) -> Result<OffsetStore, StoreError> {
         let offsets: Arc<Mutex<BTreeMap<String, Offsets>>> = Arc::default();
         let log =
-            TopicLog::start(client, producer, spec, reader(Arc::clone(&offsets), skipped)).await?;
+            TopicLog::open(client, producer, spec, reader(Arc::clone(&offsets), skipped)).await?;
         Ok(OffsetStore { log, offsets, spec: spec.clone(), fallback: None })
     }
 
@@ -88,7 +91,7 @@ impl OffsetStore {
             return Ok(self.clone());
         }
         let spec = TopicSpec { name: topic.to_owned(), ..self.spec.clone() };
-        let own = OffsetStore::start(client, producer, &spec).await?;
+        let own = OffsetStore::open(client, producer, &spec, Counter::default()).await?;
         Ok(OffsetStore { fallback: Some(Arc::new(Mirror::start(self.clone(), connector))), ..own })
     }
 

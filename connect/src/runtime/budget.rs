@@ -13,8 +13,8 @@ pub(super) const MIN_SHARE_BYTES: usize = 64 << 10;
 /// The allowance of a producer follows the budget, so it may have a large part of what is free.
 const PRODUCER_DIVISOR: usize = 2;
 
-/// A consumer keeps its size until its task ends, so it has to leave most for the tasks that start later.
-const CONSUMER_DIVISOR: usize = 32;
+/// A consumer needs only a few fetches ahead.
+const CONSUMER_DIVISOR: usize = 8;
 
 #[derive(Debug)]
 pub(crate) struct Budget {
@@ -66,7 +66,7 @@ impl Share {
         self.allowance(PRODUCER_DIVISOR)
     }
 
-    /// The bytes for a consumer that starts now.
+    /// The bytes that the task's consumer may hold now.
     pub(super) fn for_consumer(&self) -> usize {
         self.allowance(CONSUMER_DIVISOR)
     }

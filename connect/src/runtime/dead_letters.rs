@@ -1,5 +1,7 @@
 //! The dead-letter topic of a connector: the records that it could not handle, as they were.
 
+use std::collections::VecDeque;
+
 use client::{Delivery, ProduceError, Producer};
 use parking_lot::Mutex;
 use protocol::Str;
@@ -10,8 +12,8 @@ use super::tolerance::Incident;
 use crate::api::{ConnectError, SourceRecord};
 use connect_group::TaskId;
 
-/// Dead letters that may wait to be acknowledged; the next one waits for the first of them.
-const MAX_PENDING: usize = 10_000;
+/// Dead letters that may wait to be acknowledged; the next one waits for them.
+const MAX_PENDING: usize = 1000;
 
 /// Writes dead letters.
 #[derive(Debug)]
@@ -19,13 +21,15 @@ pub struct DeadLetters {
     producer: Producer,
     topic: Str,
     context_headers: bool,
-    pending: Mutex<Vec<Pending>>,
+    pending: Mutex<VecDeque<Pending>>,
+    /// One flush at a time.
+    flushing: tokio::sync::Mutex<()>,
     /// Why the record that a source is handling was given up.
     refusal: Mutex<Option<Vec<Header>>>,
 }
 
 /// A letter that may not be written yet.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Pending {
     delivery: Delivery,
     /// For the letter that replaces it if the topic refuses it; none for a letter without a record.
@@ -34,8 +38,15 @@ struct Pending {
 
 impl DeadLetters {
     pub fn new(producer: Producer, topic: &str, context_headers: bool) -> DeadLetters {
-        let (topic, pending) = (Str::copy(topic), Mutex::new(Vec::new()));
-        DeadLetters { producer, topic, context_headers, pending, refusal: Mutex::new(None) }
+        let (topic, pending) = (Str::copy(topic), Mutex::default());
+        DeadLetters {
+            producer,
+            topic,
+            context_headers,
+            pending,
+            flushing: tokio::sync::Mutex::default(),
+            refusal: Mutex::new(None),
+        }
     }
 
     /// Sends a record on; it is written when [`DeadLetters::flush`] says so. A record that the topic never takes, such as one
@@ -74,7 +85,7 @@ impl DeadLetters {
         let about = Some(letter.summary);
         match self.producer.send(letter.whole).await {
             Ok(delivery) => {
-                self.pending.lock().push(Pending { delivery, about });
+                self.pending.lock().push_back(Pending { delivery, about });
                 Ok(())
             }
             Err(refusal) => self.send_without_record(about, &refusal).await,
@@ -94,25 +105,25 @@ impl DeadLetters {
             "the dead letter topic does not take a record; its letter only says where it is");
         let letter = about.into_record(&self.topic, error);
         let delivery = self.producer.send(letter).await.map_err(|e| self.lost(&e))?;
-        self.pending.lock().push(Pending { delivery, about: None });
+        self.pending.lock().push_back(Pending { delivery, about: None });
         Ok(())
     }
 
-    /// Waits until every dead letter is acknowledged; only then may the offsets of their records be committed.
+    /// Waits until every dead letter is acknowledged; only then may the offsets of their records be committed. If it is dropped, the
+    /// next call waits for the rest.
     ///
     /// # Errors
     /// When one of them was not written.
     pub async fn flush(&self) -> Result<(), ConnectError> {
+        let _one = self.flushing.lock().await;
         loop {
-            let pending = std::mem::take(&mut *self.pending.lock());
-            if pending.is_empty() {
+            let Some(Pending { delivery, about }) = self.pending.lock().front().cloned() else {
                 return Ok(());
+            };
+            if let Err(error) = delivery.await {
+                self.send_without_record(about, &error).await?;
             }
-            for Pending { delivery, about } in pending {
-                if let Err(error) = delivery.await {
-                    self.send_without_record(about, &error).await?;
-                }
-            }
+            self.pending.lock().pop_front();
         }
     }
 

@@ -25,7 +25,7 @@ pub(super) struct Letter {
 }
 
 /// What a letter without its record says.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Summary {
     /// The record's partition and offset, in Kafka or in its source.
     pub(super) origin: String,

@@ -47,6 +47,8 @@ pub(crate) struct TaskSettings {
     pub(crate) exactly_once: bool,
     /// The worker's group, with which transactional ids begin.
     pub(crate) group_id: String,
+    /// The worker's config and status topics, in which no connector may keep offsets.
+    pub(crate) reserved_topics: Vec<String>,
     pub(crate) stall_timeout: Duration,
     pub(crate) budget: Arc<Budget>,
 }
@@ -57,6 +59,7 @@ impl TaskSettings {
         TaskSettings {
             exactly_once: is_word(parsed, EXACTLY_ONCE, "enabled"),
             group_id: DEFAULT_GROUP_ID.to_owned(),
+            reserved_topics: Vec::new(),
             stall_timeout: Duration::from_millis(number(STALL_TIMEOUT_MS)),
             budget: Budget::new(usize::try_from(number(BUFFER_MEMORY)).unwrap_or(usize::MAX)),
         }

@@ -3,7 +3,7 @@
 //! * `consuming`: the loop; `putting`, `committing`, `partitions`: its steps; `state`: what they share.
 //! * `buffer`: how much the consumer fetches ahead. `errant`: records that the task itself gives up.
 
-pub(super) mod buffer;
+mod buffer;
 mod committing;
 mod consuming;
 mod errant;
@@ -65,10 +65,9 @@ impl SinkRun {
     ///
     /// # Errors
     /// What made the task fail.
-    pub async fn run(mut self) -> Result<(), ConnectError> {
+    pub async fn run(self) -> Result<(), ConnectError> {
         let supervision = Supervision::alone(Arc::default());
-        let buffer = ConsumerBuffer::fit(supervision.budget.share(), &mut self.consumer, 1);
-        self.run_with(Chain::default(), None, supervision, buffer).await
+        self.run_with(Chain::default(), None, supervision).await
     }
 
     /// As [`SinkRun::run`], with transformations, and with a pattern instead of `topics`.
@@ -77,10 +76,10 @@ impl SinkRun {
         chain: Chain,
         pattern: Option<Pattern>,
         supervision: Supervision,
-        buffer: ConsumerBuffer,
     ) -> Result<(), ConnectError> {
         let result = match self.start().await {
             Ok(consumer) => {
+                let buffer = ConsumerBuffer::new(supervision.budget.share(), &consumer);
                 let mut state = SinkState {
                     consumer,
                     open: Vec::new(),

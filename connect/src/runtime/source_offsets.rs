@@ -4,8 +4,8 @@ use client::{ProducerConfig, TransactionConfig, TransactionError, TransactionalP
 
 use super::shared::Shared;
 use crate::api::OffsetMap;
-use crate::config::Config;
 use crate::config::connector::OFFSETS_TOPIC;
+use crate::config::{Config, ConfigProblem, WorkerSettings};
 use crate::kafka::{OffsetStore, StoreError};
 
 /// Why offsets were not altered.
@@ -17,22 +17,49 @@ pub enum AlterError {
     Transaction(#[from] TransactionError),
 }
 
-/// The store of a connector: its own topic if its configuration names one, else the worker's.
+/// The topic that a connector names for its offsets. The references in `config` are not resolved.
+pub(crate) fn own_topic<'a>(
+    worker: &WorkerSettings,
+    config: &'a Config,
+) -> Result<Option<&'a str>, ConfigProblem> {
+    let refused = |why| Err(ConfigProblem::invalid(OFFSETS_TOPIC, why));
+    match config.get(OFFSETS_TOPIC).map_or("", |topic| topic.trim()) {
+        "" => Ok(None),
+        topic if topic.contains("${") => {
+            refused("a config provider cannot give this value, because it may be a secret")
+        }
+        topic if worker.tasks.reserved_topics.iter().any(|reserved| reserved == topic) => {
+            refused("the worker keeps its configurations or statuses in this topic")
+        }
+        topic => Ok(Some(topic)),
+    }
+}
+
+/// The store of a connector: its own topic if its stored configuration names one, else the worker's. It has the offsets after
+/// [`OffsetStore::refresh`].
+///
+/// Earlier releases ignored the key. So without exactly-once sources the worker's topic, which has a copy of each offset, also
+/// stands in for a topic that can never be used.
 ///
 /// # Errors
-/// When that topic cannot be created or read.
+/// When that topic cannot be created.
 pub async fn store(
     shared: &Shared,
     connector: &str,
     config: &Config,
 ) -> Result<OffsetStore, StoreError> {
-    let Some(topic) = config.get(OFFSETS_TOPIC) else { return Ok(shared.offsets.clone()) };
-    // The configuration may be the stored one, with its references.
-    let named = Config::from([(OFFSETS_TOPIC.to_owned(), topic.clone())]);
-    let resolved = shared.settings.providers().resolve_apart(&named.into()).await.ok();
-    let resolved = resolved.and_then(|mut resolved| resolved.config.remove(OFFSETS_TOPIC));
-    let topic = resolved.ok_or_else(|| StoreError::NoTopic(topic.clone()))?;
-    shared.offsets.with_topic((&shared.client, &shared.producer), connector, topic.trim()).await
+    let Ok(Some(topic)) = own_topic(&shared.settings, config) else {
+        return Ok(shared.offsets.clone());
+    };
+    match shared.offsets.with_topic((&shared.client, &shared.producer), connector, topic).await {
+        Err(error @ (StoreError::Create { .. } | StoreError::NotCompacted { .. }))
+            if !error.is_retriable() && !shared.settings.tasks.exactly_once =>
+        {
+            tracing::warn!(connector, %error, "the connector's offsets are kept in the worker's topic");
+            Ok(shared.offsets.clone())
+        }
+        store => store,
+    }
 }
 
 /// Sets offsets in a connector's [`store`], or forgets those that are `None`. With exactly-once sources all change or none, and the
@@ -46,6 +73,8 @@ pub async fn alter(
     connector: &str,
     changes: Vec<(OffsetMap, Option<OffsetMap>)>,
 ) -> Result<(), AlterError> {
+    // A partition is written with the key that it has in the topic.
+    store.refresh().await?;
     if shared.settings.tasks.exactly_once {
         store.forget_in_fallback(connector, &changes).await?;
         // Not Kafka's `<group>-<connector>`: for a connector `a-0` that is the id of the first task of `a`.

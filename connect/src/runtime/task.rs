@@ -3,6 +3,7 @@
 mod setup;
 mod sink;
 mod source;
+mod stored;
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -25,7 +26,7 @@ use super::stall::{self, Step};
 use super::supervision::Supervision;
 use crate::Message;
 use crate::api::ConnectError;
-use crate::config::connector::CONNECTOR_CLASS;
+use crate::config::connector::{CONNECTOR_CLASS, OFFSETS_TOPIC};
 use crate::plugins::AnyConnector;
 use connect_group::TaskId;
 
@@ -119,7 +120,11 @@ async fn run_resolved(
     supervision: Supervision,
 ) -> Result<(), ConnectError> {
     let providers = shared.settings.providers();
-    let connector = providers.resolve_apart(&start.spec.connector).await?;
+    let mut connector = providers.resolve_apart(&start.spec.connector).await?;
+    if let Some(topic) = start.spec.connector.get(OFFSETS_TOPIC) {
+        // No topic is to be named after a secret.
+        connector.config.insert(OFFSETS_TOPIC.to_owned(), topic.clone());
+    }
     let task = providers.resolve_apart(&start.spec.task).await?;
     let hidden = connector.hidden.and(&task.hidden);
     let spec = TaskSpec { connector: Arc::new(connector.config), task: Arc::new(task.config) };
@@ -133,7 +138,7 @@ async fn run_resolved(
 
 async fn run(
     shared: &Shared,
-    start: TaskStart,
+    mut start: TaskStart,
     reporter: Reporter,
     supervision: Supervision,
 ) -> Result<(), ConnectError> {
@@ -144,7 +149,9 @@ async fn run(
             "this worker has no connector of class {class:?}"
         )));
     };
-    let (parsed, problems) = full_def(connector.kind(), connector.connector()).parse(config);
+    let config = stored::usable_config(&shared.settings, &start.id, connector.kind(), config);
+    let (parsed, problems) = full_def(connector.kind(), connector.connector()).parse(&config);
+    start.spec.connector = Arc::new(config);
     if let Some(problem) = problems.into_iter().next() {
         return Err(ConnectError::fatal(problem.message));
     }

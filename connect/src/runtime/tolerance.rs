@@ -66,6 +66,9 @@ impl ErrorHandler {
         error: ConnectError,
     ) -> Result<(), ConnectError> {
         let (concerned, error) = (concerned.into(), Hidden::of_task().in_error(error));
+        if self.policy.log || !self.policy.tolerate {
+            self.log(concerned, &error);
+        }
         self.tolerate(concerned, &error)?;
         match &self.dead_letters {
             Some(letters) => letters.send(&self.id, concerned, &error).await,
@@ -74,7 +77,7 @@ impl ErrorHandler {
     }
 
     /// A source's record that was not written: it is tolerated only if that was its own fault, and not for want of a broker or a
-    /// permission. Its bytes are gone, so it gets no dead letter.
+    /// permission. Its bytes are gone, so it gets no dead letter, and is always logged.
     pub(super) fn not_produced(
         &self,
         topic: &str,
@@ -86,13 +89,12 @@ impl ErrorHandler {
             )));
         }
         let error = Hidden::of_task().in_error(ConnectError::fatal(error.to_string()));
-        self.tolerate(Incident::of_producer(topic), &error)
+        let concerned = Incident::of_producer(topic);
+        self.log(concerned, &error);
+        self.tolerate(concerned, &error)
     }
 
     fn tolerate(&self, concerned: Incident<'_>, error: &ConnectError) -> Result<(), ConnectError> {
-        if self.policy.log || !self.policy.tolerate {
-            self.log(concerned, error);
-        }
         if self.policy.tolerate {
             return Ok(());
         }

@@ -1,7 +1,7 @@
 //! What a person sees of the connectors without a database.
 
-use connect_api::Connector;
 use connect_api::config::{Config, ConfigKey};
+use connect_api::{Connector, ExactlyOnceSupport, SourceConnector};
 
 use crate::{JdbcSinkConnector, JdbcSourceConnector, keys};
 
@@ -44,6 +44,17 @@ fn the_topics_of_named_tables_are_known_beforehand() {
         JdbcSourceConnector::default().uses(&config).topics_written,
         ["db-orders", "db-items"]
     );
+}
+
+#[test]
+fn a_source_that_begins_at_the_time_of_its_start_is_not_exactly_once() {
+    for (initial, is_supported) in [("0", true), ("-1", false)] {
+        let config = config(&format!(
+            "mode=timestamp+incrementing timestamp.column.name=at incrementing.column.name=id timestamp.initial={initial}"
+        ));
+        let support = JdbcSourceConnector::default().exactly_once_support(&config);
+        assert_eq!(matches!(support, ExactlyOnceSupport::Supported), is_supported, "{support:?}");
+    }
 }
 
 #[test]

@@ -86,7 +86,6 @@ fn exactly_once_def() -> ConfigDef {
                     "A topic for this connector's offsets. Those that it lacks are read from the worker's offset topic, \
                      which gets a copy of each.",
                 )
-                .check(Validator::NonEmpty)
                 .show(OFFSETS, 1, Width::Long, "Offsets topic"),
         )
 }

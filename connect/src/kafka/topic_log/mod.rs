@@ -51,7 +51,19 @@ impl TopicLog {
         spec: &TopicSpec,
         reader: Reader,
     ) -> Result<TopicLog, StoreError> {
-        Ok(TopicLog(Backing::Topic(Topic::start(client, producer, spec, reader).await?)))
+        let log = TopicLog::open(client, producer, spec, reader).await?;
+        log.read_to_end().await?;
+        Ok(log)
+    }
+
+    /// As [`TopicLog::start`], without waiting for the end.
+    pub(crate) async fn open(
+        client: &Client,
+        producer: &Producer,
+        spec: &TopicSpec,
+        reader: Reader,
+    ) -> Result<TopicLog, StoreError> {
+        Ok(TopicLog(Backing::Topic(Topic::open(client, producer, spec, reader).await?)))
     }
 
     /// A log without a topic. `reader` gets each record once `save` has returned for it.

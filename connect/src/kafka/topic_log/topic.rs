@@ -41,7 +41,7 @@ const UNKNOWN_PAUSE: Duration = Duration::from_millis(50);
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Topic {
-    pub(super) async fn start(
+    pub(super) async fn open(
         client: &Client,
         producer: &Producer,
         spec: &TopicSpec,
@@ -70,16 +70,14 @@ impl Topic {
         let stop = CancellationToken::new();
         let (offsets, last_offset) = watch::channel(None);
         tokio::spawn(tail(consumer, topic.clone(), reader, sender, offsets, stop.clone()));
-        let log = Topic {
+        Ok(Topic {
             client: client.clone(),
             producer: producer.clone(),
             topic,
             positions,
             last_offset,
             _tail: std::sync::Arc::new(stop.drop_guard()),
-        };
-        log.read_to_end().await?;
-        Ok(log)
+        })
     }
 
     pub(super) fn topic(&self) -> &str {

@@ -67,6 +67,11 @@ impl SinkRun {
         at: &mut SinkState,
         mut records: Vec<ConsumerRecord>,
     ) -> Result<(), ConnectError> {
+        if !records.is_empty() {
+            at.buffer.reserve();
+        } else if !at.held {
+            at.buffer.release();
+        }
         for event in at.consumer.take_rebalance_events() {
             let moved = self.rebalance(at, event).await?;
             // What was read of these before the task said where to begin comes again from there.
@@ -88,8 +93,8 @@ impl SinkRun {
             at.due = Instant::now() + self.flush_interval;
         }
         match at.again {
-            Some(_) => at.supervision.progress.begin(Step::Put),
-            None => at.supervision.progress.idle(),
+            Some(_) if !*self.paused.borrow() => at.supervision.progress.begin(Step::Put),
+            _ => at.supervision.progress.idle(),
         }
         Ok(())
     }

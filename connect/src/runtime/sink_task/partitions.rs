@@ -39,7 +39,6 @@ impl SinkRun {
         at: &mut SinkState,
         partitions: Vec<TopicPartition>,
     ) -> Result<Vec<TopicPartition>, ConnectError> {
-        at.buffer.assigned(partitions.len());
         at.supervision.progress.begin(Step::Start);
         if partitions.is_empty() {
             return Ok(Vec::new());

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::{Delivery, Producer, ProducerRecord};
+use futures_util::FutureExt;
 use protocol::Str;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
@@ -65,12 +66,23 @@ impl Polling {
             (Arc::clone(&self.errors), InFlight::new(self.supervision.budget.share()));
         let mut writer =
             Submitter { producer, errors, in_flight, behind_letter: Vec::new(), submit, committed };
-        let polled = self.run(&mut writer, &end).await;
+        let stop = self.stop.clone();
+        let overdue = overdue(&stop, patience).shared();
+        let writing = async {
+            self.run(&mut writer, &end).await?;
+            // A stop in the middle of a poll leaves the records behind a dead letter with the writer.
+            if stop.is_cancelled() { writer.end_batch().await } else { Ok(()) }
+        };
+        let polled = tokio::select! {
+            biased;
+            polled = writing => polled,
+            () = overdue.clone() => Ok(()),
+        };
         // The committer ends when it has taken everything, and the producer has to write that first.
         drop(writer.submit);
         let ended = tokio::select! {
             ended = &mut committing => ended,
-            () = overdue(&self.stop, patience) => {
+            () = overdue => {
                 drop(abandoned);
                 committing.await
             }
@@ -150,7 +162,9 @@ impl Writer for Submitter {
 
     fn take_committed(&mut self) -> bool {
         let has_changed = self.committed.has_changed().unwrap_or(false);
-        self.committed.mark_unchanged();
+        if has_changed {
+            self.committed.mark_unchanged();
+        }
         has_changed
     }
 }

@@ -130,7 +130,11 @@ impl Polling {
         progress.polled(count, self.task.at_end());
         progress.begin(Step::Commit);
         writer.end_batch().await?;
-        progress.idle();
+        if count == 0 && self.task.is_waiting_for_source() {
+            progress.begin(Step::Poll);
+        } else {
+            progress.idle();
+        }
         self.reporter.note(self.task.note()).await;
         Ok(())
     }

@@ -59,16 +59,16 @@ impl Setup<'_> {
             .map_err(ConfigProblem::first)
     }
 
-    /// `None` when the task is to stop before its dead-letter topic is there.
-    pub(super) async fn error_handler(&self) -> Result<Option<Arc<ErrorHandler>>, ConnectError> {
-        let dead_letters =
-            self.start.stop.run_until_cancelled(self.dead_letters()).await.transpose()?;
-        let (id, policy) = (self.start.id.clone(), ErrorPolicy::new(&self.parsed));
-        Ok(dead_letters.map(|dead_letters| Arc::new(ErrorHandler { id, policy, dead_letters })))
+    pub(super) fn error_handler(
+        &self,
+        policy: ErrorPolicy,
+        dead_letters: Option<DeadLetters>,
+    ) -> Arc<ErrorHandler> {
+        Arc::new(ErrorHandler { id: self.start.id.clone(), policy, dead_letters })
     }
 
     /// The dead-letter topic, created if it is not there.
-    async fn dead_letters(&self) -> Result<Option<DeadLetters>, ConnectError> {
+    pub(super) async fn dead_letters(&self) -> Result<Option<DeadLetters>, ConnectError> {
         let topic = self.parsed.text(DLQ_TOPIC).unwrap_or_default();
         if topic.is_empty() {
             return Ok(None);
@@ -84,9 +84,12 @@ impl Setup<'_> {
             .await
             .map_err(|e| ConnectError::fatal(format!("cannot use the dead letter topic: {e}")))?;
         let config = self.producer_config()?;
-        // This buffer is outside of the budget, so it is as small as it can be.
-        let config =
-            ProducerConfig { buffer_bytes: overrides::max_record_bytes(&config), ..config };
+        // This buffer is outside of the budget, so it is as small as it can be. A source waits for the letters of each poll.
+        let config = ProducerConfig {
+            buffer_bytes: overrides::max_record_bytes(&config),
+            linger_ms: 0,
+            ..config
+        };
         let producer = Producer::new(&self.shared.client, config);
         Ok(Some(DeadLetters::new(producer, topic, self.parsed.is_true(DLQ_CONTEXT_HEADERS))))
     }

@@ -7,12 +7,14 @@ use client::{Producer, TransactionConfig};
 use super::setup::Setup;
 use crate::api::{ConnectError, SourceConnector, SourceTaskContext};
 use crate::kafka::{OffsetStore, StoreError};
+use crate::providers::Hidden;
 use crate::runtime::conversion::SourceConversion;
 use crate::runtime::exactly_once::{Boundary, checks};
 use crate::runtime::fencing::transactional_id;
 use crate::runtime::shared::Shared;
 use crate::runtime::source_task::pipeline::Pipeline;
 use crate::runtime::source_task::polling::Polling;
+use crate::runtime::tolerance::{ErrorHandler, ErrorPolicy};
 use crate::runtime::topic_creation::TopicCreation;
 use crate::runtime::{overrides, source_offsets};
 
@@ -20,6 +22,8 @@ impl Setup<'_> {
     pub(super) async fn run_source(self, source: &dyn SourceConnector) -> Result<(), ConnectError> {
         let Shared { client, settings, .. } = self.shared;
         // The configuration may have been taken by a worker with other settings.
+        source_offsets::own_topic(settings, self.connector_config())
+            .map_err(|problem| ConnectError::Fatal(problem.message))?;
         if let Some(problem) =
             checks::problems(settings, source, &self.parsed, self.connector_config()).pop()
         {
@@ -64,7 +68,9 @@ impl Setup<'_> {
     ) -> Result<Option<Polling>, ConnectError> {
         let Shared { client, settings, .. } = self.shared;
         let (chain, (converters, classes)) = (self.chain()?, self.converters(source.task_class())?);
-        let Some(errors) = self.error_handler().await? else { return Ok(None) };
+        let Some(errors) = self.start.stop.run_until_cancelled(self.errors()).await else {
+            return Ok(None);
+        };
         let Some(offsets) =
             self.start.stop.run_until_cancelled(self.offsets()).await.transpose()?
         else {
@@ -95,6 +101,20 @@ impl Setup<'_> {
             paused: self.start.paused,
             stop: self.start.stop,
         }))
+    }
+
+    /// A dead letter topic that cannot be created does not make a source fail: earlier releases, like Kafka, ignored these keys of
+    /// sources, so a stored one may have any values. The records that it skips are logged instead.
+    async fn errors(&self) -> Arc<ErrorHandler> {
+        let mut policy = ErrorPolicy::new(&self.parsed);
+        let letters = if policy.tolerate { self.dead_letters().await } else { Ok(None) };
+        let letters = letters.unwrap_or_else(|error| {
+            let error = Hidden::of_task().in_error(error);
+            tracing::error!(task = %self.start.id, %error, "records that cannot be handled are only logged");
+            policy.log = true;
+            None
+        });
+        self.error_handler(policy, letters)
     }
 
     async fn offsets(&self) -> Result<OffsetStore, ConnectError> {

@@ -53,3 +53,33 @@ async fn a_hundred_tasks_stay_within_the_budget_and_finish_beside_one_that_is_st
     assert_eq!(values(&platform, "t", ReadCommitted).await.len(), TASKS * RECORDS);
     platform.stop_worker().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sink_with_many_partitions_stays_within_the_budget_and_holds_nothing_when_idle() {
+    let mut platform = super::start(&[("tasks.buffer.memory", "1048576")]).await;
+    let held = || async { metric(&platform, "task_buffer_bytes").await.unwrap() };
+    let topic = client::NewTopic::new("t").with_partitions(40);
+    platform.client().admin().create_topics(vec![topic]).await.unwrap();
+    // Each record is a batch that is larger than a fetch.
+    let source = json!({
+        "connector.class": "Numbers", "topic": "t", "count": "60", "width": "65535", "producer.override.batch.size": "1",
+    });
+    platform.create("source", source).await;
+    platform.until_idle("source").await;
+    crate::support::append(&platform.file("closed"), "");
+    platform.create("sink", json!({ "connector.class": "Gate", "topics": "t" })).await;
+    eventually("the sink holds records", || async {
+        let held = held().await;
+        assert!(held <= 1 << 20, "{held}");
+        if held > 0 { Ok(()) } else { Err(held.to_string()) }
+    })
+    .await;
+    std::fs::remove_file(platform.file("closed")).unwrap();
+    platform.until_idle("sink").await;
+    eventually("the sink holds nothing", || async {
+        let held = held().await;
+        if held == 0 { Ok(()) } else { Err(held.to_string()) }
+    })
+    .await;
+    platform.stop_worker().await;
+}

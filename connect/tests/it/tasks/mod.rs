@@ -7,6 +7,7 @@ mod offset_topics;
 mod plugins;
 mod source_letters;
 mod stalls;
+mod upgrades;
 
 use std::ops::Range;
 

@@ -3,12 +3,14 @@
 use client::Isolation::ReadCommitted;
 use client::{ProducerConfig, ProducerRecord, TransactionConfig, TransactionalProducer};
 use connect::config::Config;
+use connect::kafka::TopicSpec;
 use connect::runtime::source_offsets;
 use reqwest::Method;
 use serde_json::json;
 
 use super::host::{Host, NAME};
 use super::{numbers, values};
+use crate::support::Platform;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn offsets_are_read_beyond_an_open_transaction_and_not_from_an_aborted_one() {
@@ -49,6 +51,7 @@ async fn an_exactly_once_source_moves_to_its_own_topic_and_back_and_is_reset() {
 
     let config = Config::from([("offsets.storage.topic".to_owned(), "own".to_owned())]);
     let store = source_offsets::store(&host.shared, NAME, &config).await.unwrap();
+    store.refresh().await.unwrap();
     let (partition, offset) = store.all(NAME).remove(0);
     assert_eq!(offset["next"], 30, "its own topic counts first");
     source_offsets::alter(&host.shared, &store, NAME, vec![(partition, None)]).await.unwrap();
@@ -77,5 +80,53 @@ async fn offsets_in_a_connectors_own_topic_are_shown_altered_and_reset() {
     }
     let written = [numbers(0..10), numbers(7..10), numbers(0..10)].concat();
     assert_eq!(values(&platform, "t", ReadCommitted).await, written);
+    platform.stop_worker().await;
+}
+
+/// What a task that was killed in the middle of a commit leaves in an offset topic.
+async fn open_transaction(client: &client::Client, id: &str, topic: &str) -> TransactionalProducer {
+    TopicSpec::internal(topic, 1, -1).create(&client.admin()).await.unwrap();
+    let mut config = TransactionConfig::new(id);
+    config.transaction_timeout_ms = 600_000;
+    let killed = TransactionalProducer::new(client, ProducerConfig::default(), config);
+    killed.init_transactions().await.unwrap();
+    killed.begin_transaction().await.unwrap();
+    let offset = ProducerRecord::new(topic.to_owned(), json!({ "next": 5 }).to_string())
+        .with_key(json!([NAME, { "task": 0 }]).to_string());
+    killed.send(offset).await.unwrap().await.unwrap();
+    killed
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_task_aborts_the_open_transaction_of_its_predecessor_before_it_reads_its_own_topic() {
+    let host = Host::start().await;
+    let _killed = open_transaction(&host.shared.client, "connect-cluster-a-0", "own").await;
+    let task = host.run(&json!({ "connector.class": "Numbers", "topic": "t", "count": "10", "offsets.storage.topic": "own" }));
+    task.until_committed().await;
+    task.stop().await;
+    assert_eq!(values(&host.platform, "t", ReadCommitted).await, numbers(0..10));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_worker_starts_while_a_transaction_is_open_in_its_offset_topic() {
+    let mut platform = Platform::without_worker().await;
+    let config = platform.worker_config();
+    let _killed = open_transaction(&platform.client(), "killed", &config.offset_topic).await;
+    platform.start_worker_with(config).await;
+    assert_eq!(platform.get("/connectors").await.1, json!([]));
+    platform.stop_worker().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_offset_topic_is_neither_one_of_the_workers_others_nor_the_value_of_a_provider() {
+    let mut platform = super::start(&[]).await;
+    let worker = platform.worker_config();
+    for topic in [&worker.config_topic, &worker.status_topic, "${env:PASSWORD}"] {
+        let config =
+            json!({ "connector.class": "Numbers", "topic": "t", "offsets.storage.topic": topic });
+        let (status, answer) = platform.put("/connectors/a/config", Some(config)).await;
+        assert_eq!(status, 400, "{topic}");
+        assert!(answer.to_string().contains("offsets.storage.topic"), "{answer}");
+    }
     platform.stop_worker().await;
 }

@@ -48,12 +48,14 @@ impl SinkConnector for Tasks {
 }
 
 /// Writes the numbers below `count` to `topic`, ten with each poll, padded to `width`. The keys `record.N` and `poll.N` say how the
-/// transaction ends after the number N, or after the poll that has it.
+/// transaction ends after the number N, or after the poll that has it. At its end it waits for its source while the file
+/// `away` exists.
 #[derive(Default)]
 struct Numbers {
     config: Config,
     partition: Arc<OffsetMap>,
     next: u64,
+    away: PathBuf,
     transactions: TransactionContext,
 }
 
@@ -94,6 +96,7 @@ impl SourceTask for Numbers {
         config: &'a Config,
     ) -> BoxFuture<'a, Result<(), ConnectError>> {
         self.config = config.clone();
+        self.away = context.connector.file("away");
         self.partition = Arc::new(OffsetMap::from_iter([("task".to_owned(), context.task.into())]));
         self.next =
             context.offsets.offset(&self.partition).map_or(0, |at| at["next"].as_u64().unwrap());
@@ -109,6 +112,10 @@ impl SourceTask for Numbers {
             self.next = numbers.end;
             Ok(numbers.enumerate().map(|(index, number)| self.record(index, number)).collect())
         })
+    }
+
+    fn is_waiting_for_source(&self) -> bool {
+        self.away.exists()
     }
 
     fn at_end(&self) -> bool {

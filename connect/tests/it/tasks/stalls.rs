@@ -20,6 +20,10 @@ async fn a_sink_that_takes_nothing_is_stalled_until_it_does() {
         if has_cause && status["state"] == "RUNNING" { Ok(()) } else { Err(status.to_string()) }
     })
     .await;
+    platform.put("/connectors/a/pause", None).await;
+    until_stalled(&platform, "a", false).await;
+    platform.put("/connectors/a/resume", None).await;
+    until_stalled(&platform, "a", true).await;
     std::fs::remove_file(platform.file("closed")).unwrap();
     until_stalled(&platform, "a", false).await;
     platform.until_idle("a").await;
@@ -43,5 +47,17 @@ async fn a_source_is_stalled_while_its_records_are_not_acknowledged() {
     platform.start_broker().await;
     until_stalled(&platform, "a", false).await;
     platform.until_idle("a").await;
+    platform.stop_worker().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_source_whose_polls_are_empty_is_stalled_while_it_waits_for_its_system() {
+    let mut platform = super::start(&IMPATIENT).await;
+    append(&platform.file("away"), "");
+    platform.create("a", json!({ "connector.class": "Numbers", "topic": "t" })).await;
+    platform.until_idle("a").await;
+    until_stalled(&platform, "a", true).await;
+    std::fs::remove_file(platform.file("away")).unwrap();
+    until_stalled(&platform, "a", false).await;
     platform.stop_worker().await;
 }

@@ -1,12 +1,36 @@
 //! A source task's connection, made again whenever it is needed.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+
 use connect_api::ConnectError;
 use tokio::sync::watch;
 
 use crate::database::Database;
 use crate::dialect::Session;
 
+/// Whether the reader waits for the database.
+#[derive(Debug, Default)]
+pub(super) struct Queries {
+    /// From the wish for a connection until a query succeeds.
+    is_unanswered: AtomicBool,
+    has_succeeded: AtomicBool,
+}
+
+impl Queries {
+    pub(super) fn succeeded(&self) {
+        self.is_unanswered.store(false, Relaxed);
+        self.has_succeeded.store(true, Relaxed);
+    }
+
+    /// Whether a query is under way or has failed, and none has succeeded since the last call.
+    pub(super) fn take_is_waiting(&self) -> bool {
+        !self.has_succeeded.swap(false, Relaxed) && self.is_unanswered.load(Relaxed)
+    }
+}
+
 pub(super) struct Link {
+    pub(super) queries: Arc<Queries>,
     session: Option<Box<dyn Session>>,
     /// What the task's status says.
     pub(super) note: watch::Sender<Option<String>>,
@@ -27,11 +51,12 @@ impl Link {
             connected = database.connect().await;
         }
         let session = connected.map_err(|failure| ConnectError::retriable(failure.to_string()))?;
-        Ok(Link { session: Some(session), note })
+        Ok(Link { queries: Arc::default(), session: Some(session), note })
     }
 
     /// Tries without end.
     pub(super) async fn session(&mut self, database: &Database) -> &mut dyn Session {
+        self.queries.is_unanswered.store(true, Relaxed);
         let session = loop {
             if let Some(session) = self.session.take() {
                 break session;

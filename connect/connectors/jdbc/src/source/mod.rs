@@ -104,9 +104,12 @@ impl SourceConnector for JdbcSourceConnector {
     /// Only an incrementing column gives each row an offset of its own.
     fn exactly_once_support(&self, config: &Config) -> ExactlyOnceSupport {
         let unsupported = |why: &str| ExactlyOnceSupport::Unsupported(why.to_owned());
-        match Settings::new(config).map(|settings| settings.mode) {
-            Ok(mode) if mode.incrementing => ExactlyOnceSupport::Supported,
-            Ok(mode) if mode.timestamp => unsupported(
+        match Settings::new(config) {
+            Ok(Settings { mode, initial_ms: Some(-1), .. }) if mode.timestamp => unsupported(
+                "with timestamp.initial=-1 a task that restarts before its first commit skips rows; give a time instead",
+            ),
+            Ok(settings) if settings.mode.incrementing => ExactlyOnceSupport::Supported,
+            Ok(settings) if settings.mode.timestamp => unsupported(
                 "rows with the same timestamp share an offset; use the mode timestamp+incrementing",
             ),
             Ok(_) => unsupported("the mode bulk has no offsets"),

@@ -56,7 +56,8 @@ impl Reader {
             }
             let session = self.link.session(&self.settings.database).await;
             schedule.begin(Instant::now());
-            match feed.observe(&self.settings, session).await {
+            let found = feed.observe(&self.settings, session).await;
+            match found.inspect(|_| self.link.queries.succeeded()) {
                 Ok(Found::Nothing) => schedule.done(&self.settings, Instant::now()),
                 Ok(Found::Rows(bound)) => schedule.found(&self.settings, bound, Instant::now()),
                 Err(failure) => self.fail(at, self.settings.mask(failure))?,
@@ -73,6 +74,7 @@ impl Reader {
             return Ok(());
         };
         let open = open_work(self.link.session(&self.settings.database).await, watch).await;
+        let open = open.inspect(|_| self.link.queries.succeeded());
         for at in waiting {
             match &open {
                 Ok(open) => self.feeds[at].1.look(open),
@@ -87,7 +89,8 @@ impl Reader {
             let (feed, schedule) = &mut self.feeds[at];
             let Some(bound) = schedule.ready().cloned() else { continue };
             let session = self.link.session(&self.settings.database).await;
-            match feed.read(&self.settings, session, bound, &self.out).await {
+            let read = feed.read(&self.settings, session, bound, &self.out).await;
+            match read.inspect(|()| self.link.queries.succeeded()) {
                 Ok(()) => schedule.done(&self.settings, Instant::now()),
                 Err(failure) => self.fail(at, self.settings.mask(failure))?,
             }

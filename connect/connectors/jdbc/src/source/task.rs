@@ -1,6 +1,7 @@
 //! A source task. The reader runs beside it, so that a poll may be dropped at any time and nothing is lost.
 
 use std::convert::Infallible;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use connect_api::config::Config;
@@ -11,7 +12,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::feed::Feed;
 use super::keys::TASK_TABLES;
-use super::link::Link;
+use super::link::{Link, Queries};
 use super::origin::Origin;
 use super::reader::Reader;
 use super::schedule::Schedule;
@@ -33,6 +34,9 @@ struct Running {
     batches: mpsc::Receiver<Vec<SourceRecord>>,
     note: watch::Receiver<Option<String>>,
     is_at_end: watch::Receiver<bool>,
+    queries: Arc<Queries>,
+    /// As of the last poll that was empty.
+    is_waiting: bool,
     reader: AbortOnDropHandle<Result<Infallible, ConnectError>>,
 }
 
@@ -59,11 +63,14 @@ impl SourceTask for JdbcSourceTask {
             // Not in the reader: after a retriable error of a poll, the worker polls again and does not start the task anew.
             let link = Link::open(&settings.database, noted).await?;
             let (reached, is_at_end) = watch::channel(false);
+            let queries = Arc::clone(&link.queries);
             let reader = Reader { settings, link, feeds, is_at_end: reached, out };
             self.0 = Some(Running {
                 batches,
                 note,
                 is_at_end,
+                queries,
+                is_waiting: false,
                 reader: AbortOnDropHandle::new(tokio::spawn(reader.run())),
             });
             Ok(())
@@ -75,7 +82,10 @@ impl SourceTask for JdbcSourceTask {
             let running =
                 self.0.as_mut().ok_or_else(|| ConnectError::fatal("the task does not run"))?;
             match tokio::time::timeout(POLL, running.batches.recv()).await {
-                Err(_) => Ok(Vec::new()),
+                Err(_) => {
+                    running.is_waiting = running.queries.take_is_waiting();
+                    Ok(Vec::new())
+                }
                 Ok(Some(batch)) => Ok(batch),
                 Ok(None) => {
                     let ended = (&mut running.reader).await;
@@ -94,6 +104,10 @@ impl SourceTask for JdbcSourceTask {
         self.0
             .as_ref()
             .is_some_and(|running| *running.is_at_end.borrow() && running.batches.is_empty())
+    }
+
+    fn is_waiting_for_source(&self) -> bool {
+        self.0.as_ref().is_some_and(|running| running.is_waiting)
     }
 
     fn note(&self) -> Option<String> {

@@ -7,7 +7,7 @@ use connect_jdbc::JdbcSourceConnector;
 use tokio::net::TcpSocket;
 
 use crate::database::Database;
-use crate::worker::{Offsets, Sink, context, in_time, item};
+use crate::worker::{Offsets, Sink, Source, context, in_time, item};
 
 on_both!(
     a_server_that_is_down_gives_retriable_errors,
@@ -66,4 +66,26 @@ async fn postgres_at_a_limit_of_its_own_refuses_no_record() {
         let records = sink.consume([item(1, Some("a"))]);
         assert!(sink.task.put(&records).await.unwrap_err().is_retriable(), "{table}");
     }
+}
+
+#[tokio::test]
+async fn a_source_waits_for_postgres_while_its_table_is_locked() {
+    async fn until_waiting(source: &mut Source, is_waiting: bool) {
+        let mut polls_in_a_row = 0;
+        while polls_in_a_row < 3 {
+            source.task.poll().await.unwrap();
+            let agrees = source.task.is_waiting_for_source() == is_waiting;
+            polls_in_a_row = if agrees { polls_in_a_row + 1 } else { 0 };
+        }
+    }
+    let db = Database::postgres().await;
+    db.run("CREATE TABLE items (id int PRIMARY KEY); INSERT INTO items VALUES (1)").await;
+    let config = db.config("mode=incrementing; incrementing.column.name=id; poll.interval.ms=50");
+    let mut source = Source::start(&config).await;
+    assert_eq!(source.ids(1).await, [1]);
+    let mut other = db.client().await;
+    other.run("BEGIN; LOCK TABLE items").await;
+    in_time(until_waiting(&mut source, true)).await;
+    other.run("COMMIT").await;
+    in_time(until_waiting(&mut source, false)).await;
 }

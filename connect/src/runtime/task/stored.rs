@@ -1,0 +1,50 @@
+//! Keys that earlier releases did not read. A connector that was stored then may have any value in them, and has to go on running.
+//! Validation refuses such values in new configurations.
+
+use connect_group::TaskId;
+
+use crate::config::connector::{
+    DLQ_CONTEXT_HEADERS, DLQ_REPLICATION_FACTOR, OFFSETS_TOPIC, TOPICS, TOPICS_REGEX,
+    TRANSACTION_BOUNDARY, TRANSACTION_INTERVAL_MS, source_def,
+};
+use crate::config::{Config, WorkerSettings};
+use crate::plugins::PluginKind;
+use crate::runtime::source_offsets;
+
+/// A connector's configuration without those of these keys whose values cannot be used.
+pub(super) fn usable_config(
+    worker: &WorkerSettings,
+    id: &TaskId,
+    kind: PluginKind,
+    config: &Config,
+) -> Config {
+    let unusable = match kind {
+        PluginKind::Sink => of_sink(config),
+        _ => of_source(worker, config),
+    };
+    let mut config = config.clone();
+    for key in unusable {
+        tracing::warn!(task = %id, key, "the value of this key is not valid and is ignored");
+        config.remove(&key);
+    }
+    config
+}
+
+fn of_sink(config: &Config) -> Vec<String> {
+    let is_set = |key| config.get(key).is_some_and(|value| !value.trim().is_empty());
+    Vec::from_iter((is_set(TOPICS) && is_set(TOPICS_REGEX)).then(|| TOPICS_REGEX.to_owned()))
+}
+
+/// A worker with exactly-once sources does not guess where offsets are, or when transactions end.
+fn of_source(worker: &WorkerSettings, config: &Config) -> Vec<String> {
+    let may_be_ignored = |key: &String| match key.as_str() {
+        DLQ_REPLICATION_FACTOR | DLQ_CONTEXT_HEADERS => true,
+        TRANSACTION_BOUNDARY | TRANSACTION_INTERVAL_MS | OFFSETS_TOPIC => {
+            !worker.tasks.exactly_once
+        }
+        _ => false,
+    };
+    let problems = source_def().parse(config).1.into_iter();
+    let problems = problems.chain(source_offsets::own_topic(worker, config).err());
+    problems.map(|problem| problem.key).filter(may_be_ignored).collect()
+}
