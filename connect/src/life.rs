@@ -131,6 +131,8 @@ impl Life {
             if has_moved {
                 own_group.warn();
             }
+            // Transactional ids must not be those of the workers that have this one's `group.id`.
+            self.settings.tasks.group_id.lock().clone_from(&names.group);
             let joined = self.keep_trying(|| async { Membership::join(&worker, names.clone()) });
             let Some(membership) = stop.run_until_cancelled(joined).await else {
                 running.close().await;

@@ -12,7 +12,9 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::herder::cluster::{Peers, Role, SessionKeys, TaskCounts};
+use crate::herder::cluster::{
+    Peers, Role, SessionKeys, TaskCounts, leaders_producer, owners_producer,
+};
 use crate::herder::config_record::ConfigRecord;
 use crate::herder::executor::{Executor, MAX_WAITING_EVENTS, Message, Shared};
 use crate::herder::machine::{Event, Machine};
@@ -51,7 +53,6 @@ pub(crate) struct Assembly {
 pub(crate) struct Running {
     pub(crate) worker: Arc<Started>,
     executor: JoinHandle<()>,
-    _statuses: Option<TopicLog>,
 }
 
 impl Assembly {
@@ -110,23 +111,28 @@ impl Assembly {
     /// Starts the executor. It runs connectors as soon as the worker allows it.
     pub(crate) fn launch(self, life: &Life, stores: Stores) -> Running {
         self.levels.begin();
+        let role = watch::Sender::new(self.role);
+        let of_leader = leaders_producer(&stores.client, role.subscribe());
+        let of_owner = owners_producer(&stores.client, role.subscribe());
         let shared = Arc::new(Shared {
             client: stores.client,
             producer: stores.producer,
             plugins: life.config.plugins.clone(),
             settings: life.settings.clone(),
             files_dir: life.config.files_dir.clone(),
-            offsets: stores.offsets,
+            offsets: stores.offsets.written_by(Some(of_owner)),
         });
         let worker = Arc::new(Started {
             shared,
             machine: Arc::new(Mutex::new(self.machine)),
             progress: Arc::default(),
             events: self.events.clone(),
+            leaders_log: stores.configs.clone().written_by(Some(of_leader)),
             config_log: stores.configs,
+            status_log: stores.statuses.clone(),
             writing: tokio::sync::Mutex::new(()),
             writing_tasks: tokio::sync::Mutex::new(()),
-            role: watch::Sender::new(self.role),
+            role,
             peers: Peers::new(self.keys),
             task_counts: self.task_counts,
             leader_producer: Default::default(),
@@ -137,7 +143,7 @@ impl Assembly {
         let executor = Executor::of(&worker, life.changes.clone(), status_topic);
         let executor = tokio::spawn(executor.run(self.messages));
         tokio::spawn(run_when_allowed(life.may_run.clone(), self.events));
-        Running { worker, executor, _statuses: stores.statuses }
+        Running { worker, executor }
     }
 }
 

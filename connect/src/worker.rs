@@ -121,7 +121,7 @@ impl Worker {
         let mut settings =
             WorkerSettings::with_providers(&config.plugins, config.properties.clone())
                 .map_err(StartError::Properties)?;
-        settings.tasks.group_id.clone_from(&config.group_id);
+        settings.tasks.group_id.lock().clone_from(&config.group_id);
         settings.tasks.reserved_topics =
             vec![config.config_topic.clone(), config.status_topic.clone()];
         let client_config = ClientConfig::new(&config.bootstrap).with_client_id("connect");

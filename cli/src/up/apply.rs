@@ -50,7 +50,11 @@ impl From<client::ApiError> for ApplyError {
 impl From<HerderError> for ApplyError {
     fn from(error: HerderError) -> Self {
         let transient = match &error {
-            HerderError::Starting(_) | HerderError::Store(_) => true,
+            // A conflict is a rebalance: `up` never asks that a connector be new.
+            HerderError::Starting(_)
+            | HerderError::Store(_)
+            | HerderError::Conflict(_)
+            | HerderError::Timeout(_) => true,
             HerderError::Client(error) => error.is_retriable(),
             _ => false,
         };

@@ -68,7 +68,7 @@ impl Herder {
             return Ok(put);
         }
         self.ask_system(&started, name, config.clone(), mode).await?;
-        let _one_at_a_time = started.writing.lock().await;
+        let _one_at_a_time = started.lock_writing().await?;
         self.put_alone(&started, name, config, mode, initial).await
     }
 
@@ -84,7 +84,10 @@ impl Herder {
         if started.role.borrow().leads() {
             return Ok(None);
         }
-        let (config, old) = self.checked(started, name, config.clone(), mode).await?;
+        let (restored, old) = self.checked(started, name, config.clone(), mode).await?;
+        // Hidden secrets are sent as they came: the leader restores them. With the name, a signature holds for no other connector.
+        let mut config = config.clone();
+        config.insert(NAME.to_owned(), name.to_owned());
         let request = if mode == PutMode::Create || (old.is_none() && initial.is_some()) {
             let initial = initial.map(TargetState::initial_name);
             let body = json!({ "name": name, "config": config, "initial_state": initial });
@@ -95,7 +98,7 @@ impl Herder {
         if !self.forwarded(request.signed(!self.checks_live)).await? {
             return Ok(None);
         }
-        let changed = old.as_ref().is_none_or(|old| *old.config != config);
+        let changed = old.as_ref().is_none_or(|old| *old.config != restored);
         Ok(Some(Put { created: old.is_none(), changed, info: self.info(name)? }))
     }
 
@@ -154,6 +157,10 @@ impl Herder {
         if old.is_some() && mode == PutMode::Create {
             return Err(HerderError::Conflict(format!("Connector {name} already exists")));
         }
+        if old.is_none() && matches!(name, "." | "..") {
+            let why = format!("A connector cannot be named {name}: no URL can address it");
+            return Err(HerderError::BadRequest(why));
+        }
         let named = config.entry(NAME.to_owned()).or_insert_with(|| name.to_owned());
         if named != name {
             return Err(HerderError::BadRequest(format!(
@@ -206,15 +213,16 @@ impl Herder {
         };
         started.catch_up().await?;
         let old = self.entry(name)?.config;
-        let body = json!(patch.iter().cloned().collect::<std::collections::BTreeMap<_, _>>());
-        let request = Request::new(Method::PATCH, connector_path(name, "/config")).with_body(&body);
-        // Not signed: the body does not name the connector, so the signature would hold for any other.
-        if self.forwarded(request).await? {
+        let mut body: std::collections::BTreeMap<_, _> = patch.iter().cloned().collect();
+        // With the name, a signature holds for no other connector.
+        body.entry(NAME.to_owned()).or_default().get_or_insert_with(|| name.to_owned());
+        let request = Request::new(Method::PATCH, connector_path(name, "/config"));
+        if self.forwarded(request.with_body(&json!(body)).signed(!self.checks_live)).await? {
             let changed = self.entry(name)?.config != old;
             return Ok(Put { created: false, changed, info: self.info(name)? });
         }
         self.ask_system(&started, name, patched()?, PutMode::CreateOrUpdate).await?;
-        let _one_at_a_time = started.writing.lock().await;
+        let _one_at_a_time = started.lock_writing().await?;
         self.put_alone(&started, name, patched()?, PutMode::CreateOrUpdate, None).await
     }
 
@@ -227,7 +235,7 @@ impl Herder {
             return Ok(());
         }
         let started = self.started()?;
-        let _one_at_a_time = started.writing.lock().await;
+        let _one_at_a_time = started.lock_writing().await?;
         self.entry(name)?;
         let name = name.to_owned();
         let connector = ConfigRecord::Connector { name: name.clone(), config: None };
@@ -249,7 +257,7 @@ impl Herder {
             return Ok(());
         }
         let started = self.started()?;
-        let _one_at_a_time = started.writing.lock().await;
+        let _one_at_a_time = started.lock_writing().await?;
         if self.entry(name)?.target == target {
             return Ok(());
         }

@@ -19,7 +19,9 @@ use super::names::TaskId;
 use super::outbox::Outbox;
 use super::service::Started;
 use super::status_record::StatusRecord;
+use crate::config::connector::CONNECTOR_CLASS;
 use crate::kafka::TopicLog;
+use crate::plugins::PluginKind;
 use crate::runtime::progress::Progress;
 pub use crate::runtime::shared::Shared;
 use crate::runtime::task::{TaskStart, supervise, supervise_for};
@@ -156,11 +158,31 @@ impl Executor {
 
     fn handle(&mut self, event: Event) {
         self.forget_ended(&event);
+        let fenced = self.fenced_after(&event);
         let commands = self.machine.lock().handle(event);
         for command in commands {
             self.carry_out(command);
         }
+        for (id, _) in fenced.into_iter().filter(|(_, stop)| !stop.is_cancelled()) {
+            self.handle(Event::RestartTask { id });
+        }
         self.changes.send_modify(|changes| *changes += 1);
+    }
+
+    /// After a commit the leader fences all tasks of an exactly-once source, also those whose configurations are the same.
+    fn fenced_after(&self, event: &Event) -> Vec<(TaskId, CancellationToken)> {
+        let Event::Config(ConfigRecord::Commit { name, .. }) = event else { return Vec::new() };
+        let is_source = || {
+            let config = Arc::clone(&self.machine.lock().config().get(name)?.config);
+            let (_, connector) =
+                self.shared.plugins.connector(config.get(CONNECTOR_CLASS)?.trim())?;
+            Some(connector.kind() == PluginKind::Source)
+        };
+        if !self.shared.settings.tasks.exactly_once || is_source() != Some(true) {
+            return Vec::new();
+        }
+        let tasks = self.tasks.iter().filter(|(id, _)| id.connector == *name);
+        tasks.map(|(id, task)| (id.clone(), task.stop.clone())).collect()
     }
 
     fn forget_ended(&mut self, event: &Event) {
@@ -252,6 +274,7 @@ async fn write_configs(
     while let Some(configs) = outbox.take().await {
         for (name, (epoch, records)) in configs {
             let written = match &worker {
+                Some(worker) if !worker.machine.lock().has_run(&name, epoch) => continue,
                 Some(worker) => {
                     let configs = records.into_iter().filter_map(ConfigRecord::into_task_config);
                     worker.put_task_configs(&name, configs.collect(), Forward::Twice).await

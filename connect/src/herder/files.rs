@@ -5,6 +5,7 @@
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
+use super::{Herder, HerderError};
 use crate::config::connector::CONNECTOR_CLASS;
 use crate::config::{Config, ConfigProblem};
 use crate::plugins::Plugins;
@@ -41,6 +42,30 @@ impl FilesDir {
                 ),
             })
             .collect()
+    }
+}
+
+impl Herder {
+    /// Refuses task configurations with files that are neither in the folder nor those of their connector.
+    pub(crate) async fn check_task_files(
+        &self,
+        name: &str,
+        tasks: &[Config],
+    ) -> Result<(), HerderError> {
+        let Some(folder) = &self.files else { return Ok(()) };
+        self.started()?.catch_up().await?;
+        let connector = self.entry(name)?.config;
+        for task in tasks {
+            let mut others = task.clone();
+            others.retain(|key, value| connector.get(key) != Some(value));
+            let class = connector.get(CONNECTOR_CLASS).cloned().unwrap_or_default();
+            others.insert(CONNECTOR_CLASS.to_owned(), class);
+            let problems = folder.problems(&self.plugins, &others);
+            if !problems.is_empty() {
+                return Err(HerderError::InvalidConfig(problems));
+            }
+        }
+        Ok(())
     }
 }
 

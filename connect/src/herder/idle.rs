@@ -1,5 +1,7 @@
 //! Whether a connector has nothing left to do at present: what `vltava up --once` waits for.
 
+use std::time::Duration;
+
 use axum::http::Method;
 use client::{OffsetSpec, TopicPartition};
 
@@ -14,6 +16,9 @@ use crate::plugins::PluginKind;
 use crate::runtime::sink_task::group_id;
 use crate::runtime::subscription;
 
+/// How long another worker may take to say how far a task has come.
+const PROGRESS_TIMEOUT: Duration = Duration::from_secs(5);
+
 impl Started {
     /// What a source task on this worker has left to do.
     pub(crate) fn busy(&self, id: &TaskId) -> Option<String> {
@@ -27,8 +32,15 @@ impl Started {
     async fn busy_on(&self, worker: &str, id: &TaskId) -> Option<String> {
         let path = connector_path(&id.connector, &format!("/tasks/{}/progress", id.task));
         let (url, request) = (format!("http://{worker}"), Request::new(Method::GET, path));
-        let answer = self.peers.send(&url, &request, Forward::Once).await;
-        match answer.ok().flatten().as_ref().and_then(|answer| answer.get("busy")) {
+        let answer = self.peers.send(&url, &request, Forward::Once);
+        let answer = tokio::time::timeout(PROGRESS_TIMEOUT, answer).await;
+        match answer
+            .ok()
+            .and_then(Result::ok)
+            .flatten()
+            .as_ref()
+            .and_then(|answer| answer.get("busy"))
+        {
             Some(busy) => busy.as_str().map(str::to_owned),
             None => Some(format!("the worker {worker} does not say how far task {id} has come")),
         }

@@ -34,6 +34,7 @@ pub mod outbox;
 mod restarts;
 pub mod service;
 pub mod status_record;
+mod stopped;
 mod task_events;
 pub mod validate;
 

@@ -3,8 +3,6 @@
 //! A source's are in the offset topic: `{"partition":{"filename":"a"},"offset":{"position":3}}`. A sink's are those of
 //! its consumer group: `{"partition":{"kafka_topic":"t","kafka_partition":0},"offset":{"kafka_offset":5}}`.
 
-use std::time::Duration;
-
 use axum::http::Method;
 use client::OffsetSpec;
 use protocol::Str;
@@ -13,7 +11,6 @@ use serde_json::{Value as Json, json};
 
 use super::cluster::{Request, connector_path};
 use super::error::HerderError;
-use super::names::TargetState;
 use super::service::{Herder, Started};
 use crate::api::{ConnectError, OffsetMap, TopicPartition};
 use crate::config::connector::CONNECTOR_CLASS;
@@ -28,9 +25,6 @@ pub struct ConnectorOffset {
     pub partition: OffsetMap,
     pub offset: Option<OffsetMap>,
 }
-
-/// How long a request waits for the tasks of a connector that is being stopped.
-const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 
 const TOPIC: &str = "kafka_topic";
 const PARTITION: &str = "kafka_partition";
@@ -85,33 +79,7 @@ impl Herder {
         if self.forwarded(request.with_body(&json!({ "offsets": offsets }))).await? {
             return Ok(());
         }
-        let started = self.started()?;
-        let _one_at_a_time = started.writing.lock().await;
-        let config = self.stopped_config(name, &started).await?;
-        let resolved = self.settings.providers().resolve_apart(&config).await;
-        let Resolved { config, hidden } =
-            resolved.map_err(|e| HerderError::BadRequest(e.to_string()))?;
-        let class = config.get(CONNECTOR_CLASS).map(String::as_str).unwrap_or_default();
-        let refused = |error: ConnectError| HerderError::BadRequest(hidden.in_message(error));
-        match self.plugins.connector(class) {
-            Some((_, AnyConnector::Source(source))) => {
-                let offsets: Vec<_> =
-                    offsets.into_iter().map(|one| (one.partition, one.offset)).collect();
-                source.alter_offsets(&config, &offsets).map_err(refused)?;
-                if self.settings.tasks.exactly_once {
-                    started.fence_earlier_tasks(name, self.forward).await?;
-                }
-                let store =
-                    source_offsets::store(&started.shared, name, &self.entry(name)?.config).await?;
-                Ok(source_offsets::alter(&started.shared, &store, name, offsets).await?)
-            }
-            Some((_, AnyConnector::Sink(sink))) => {
-                let offsets = offsets.iter().map(sink_offset).collect::<Result<Vec<_>, _>>()?;
-                sink.alter_offsets(&config, &offsets).map_err(refused)?;
-                alter_group(&started, name, offsets).await
-            }
-            None => Err(HerderError::BadRequest(format!("unknown connector class {class:?}"))),
-        }
+        self.change_offsets(name, Some(offsets)).await
     }
 
     /// Forgets all offsets. The connector must be STOPPED.
@@ -122,44 +90,65 @@ impl Herder {
         if self.forwarded(Request::new(Method::DELETE, connector_path(name, "/offsets"))).await? {
             return Ok(());
         }
-        let started = self.started()?;
-        let entry = self.entry(name)?;
-        if self.type_of(&entry.config) != PluginKind::Sink.name() {
-            let offsets = self.offsets(name).await?.into_iter();
-            let none = offsets.map(|one| ConnectorOffset { offset: None, ..one }).collect();
-            return self.alter_offsets(name, none).await;
-        }
-        let _one_at_a_time = started.writing.lock().await;
-        self.stopped_config(name, &started).await?;
-        match started.shared.client.admin().delete_group(&group_id(name)).await {
-            Ok(()) => Ok(()),
-            Err(error) if error.code() == Some(protocol::ErrorCode::GROUP_ID_NOT_FOUND) => Ok(()),
-            Err(error) => Err(error.into()),
-        }
+        self.change_offsets(name, None).await
     }
 
-    /// The configuration of a connector whose target is STOPPED, once everything of it has stopped.
-    async fn stopped_config(
+    /// Writes `offsets` as the leader; without any, forgets all.
+    async fn change_offsets(
         &self,
         name: &str,
-        started: &Started,
-    ) -> Result<std::sync::Arc<crate::config::Config>, HerderError> {
-        let entry = self.entry(name)?;
-        let running = || {
-            HerderError::BadRequest(format!(
-                "Connectors must be in the STOPPED state before their offsets can be modified. This can be done for \
-                 the specified connector by issuing a 'PUT' request to the '/connectors/{name}/stop' endpoint"
-            ))
+        offsets: Option<Vec<ConnectorOffset>>,
+    ) -> Result<(), HerderError> {
+        let started = self.started()?;
+        let _one_at_a_time = started.lock_writing().await?;
+        let stored = self.stopped_config(name, &started).await?;
+        let is_sink = self.type_of(&stored) == PluginKind::Sink.name();
+        if !is_sink && self.settings.tasks.exactly_once {
+            started.fence_earlier_tasks(name, self.forward).await?;
+        }
+        let offsets = match offsets {
+            Some(offsets) => offsets,
+            None if is_sink => {
+                self.check_still_stopped(name, &started).await?;
+                return delete_group(&started, name).await;
+            }
+            // Only now: a task commits for the last time while it stops.
+            None => {
+                let all = self.offsets(name).await?.into_iter();
+                all.map(|one| ConnectorOffset { offset: None, ..one }).collect()
+            }
         };
-        if entry.target != TargetState::Stopped {
-            return Err(running());
+        let resolved = self.settings.providers().resolve_apart(&stored).await;
+        let Resolved { config, hidden } =
+            resolved.map_err(|e| HerderError::BadRequest(e.to_string()))?;
+        let class = config.get(CONNECTOR_CLASS).map(String::as_str).unwrap_or_default();
+        let refused = |error: ConnectError| HerderError::BadRequest(hidden.in_message(error));
+        match self.plugins.connector(class) {
+            Some((_, AnyConnector::Source(source))) => {
+                let offsets: Vec<_> =
+                    offsets.into_iter().map(|one| (one.partition, one.offset)).collect();
+                source.alter_offsets(&config, &offsets).map_err(refused)?;
+                let store = source_offsets::store(&started.shared, name, &stored).await?;
+                self.check_still_stopped(name, &started).await?;
+                Ok(source_offsets::alter(&started.shared, &store, name, offsets).await?)
+            }
+            Some((_, AnyConnector::Sink(sink))) => {
+                let offsets = offsets.iter().map(sink_offset).collect::<Result<Vec<_>, _>>()?;
+                sink.alter_offsets(&config, &offsets).map_err(refused)?;
+                self.check_still_stopped(name, &started).await?;
+                alter_group(&started, name, offsets).await
+            }
+            None => Err(HerderError::BadRequest(format!("unknown connector class {class:?}"))),
         }
-        let mut changes = self.changes();
-        let stopped = changes.wait_for(|_| started.machine.lock().is_stopped(name));
-        match tokio::time::timeout(STOP_TIMEOUT, stopped).await {
-            Ok(Ok(_)) => Ok(entry.config),
-            _ => Err(running()),
+    }
+}
+
+async fn delete_group(started: &Started, name: &str) -> Result<(), HerderError> {
+    match started.shared.client.admin().delete_group(&group_id(name)).await {
+        Err(error) if error.code() != Some(protocol::ErrorCode::GROUP_ID_NOT_FOUND) => {
+            Err(error.into())
         }
+        _ => Ok(()),
     }
 }
 

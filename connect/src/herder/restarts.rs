@@ -53,11 +53,11 @@ impl Herder {
         let mut changes = self.changes();
         let assigned = changes.wait_for(|_| {
             let machine = started.machine.lock();
-            other = machine.other_owner(&key).map(|worker| format!("http://{worker}"));
+            other = machine.other_owner(&key).map(str::to_owned);
             other.is_some() || machine.owns(&key)
         });
         tokio::time::timeout(REBALANCE_WAIT, assigned).await.map_err(|_| rebalancing())?.ok();
-        let (path, event) = match key {
+        let (path, event) = match key.clone() {
             StatusKey::Connector(name) => {
                 (connector_path(&name, "/restart"), Event::RestartConnector { name })
             }
@@ -66,9 +66,17 @@ impl Herder {
                 (connector_path(&id.connector, &rest), Event::RestartTask { id })
             }
         };
-        let Some(url) = other else { return started.handle(event).await };
-        let answer =
-            started.peers.send(&url, &Request::new(Method::POST, path), self.forward).await?;
-        answer.map(drop).ok_or_else(rebalancing)
+        let Some(owner) = other else { return started.handle(event).await };
+        let (url, request) = (format!("http://{owner}"), Request::new(Method::POST, path));
+        let moved = changes.wait_for(|_| {
+            let machine = started.machine.lock();
+            machine.owns(&key) || machine.other_owner(&key).is_some_and(|now| now != owner)
+        });
+        tokio::select! {
+            answer = started.peers.send(&url, &request, self.forward) => {
+                answer?.map(drop).ok_or_else(rebalancing)
+            }
+            _ = moved => Err(rebalancing()),
+        }
     }
 }

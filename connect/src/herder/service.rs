@@ -29,6 +29,9 @@ pub(crate) struct Started {
     pub progress: ProgressMap,
     pub events: mpsc::Sender<Message>,
     pub config_log: TopicLog,
+    /// The same log, for what only the leader may write.
+    pub leaders_log: TopicLog,
+    pub status_log: Option<TopicLog>,
     /// One request at a time changes configurations: what it checked must still hold when it writes.
     pub writing: tokio::sync::Mutex<()>,
     /// The task configurations of one connector and their commit must not be mixed with another set of them.

@@ -15,7 +15,7 @@ use prometheus_client::metrics::counter::Counter;
 
 use self::format::{apply, encode};
 use self::mirror::Mirror;
-use super::topic_log::{LogRecord, Reader, Save, StoreError, TopicLog};
+use super::topic_log::{LeasedProducer, LogRecord, Reader, Save, StoreError, TopicLog};
 use super::topics::TopicSpec;
 use crate::api::{OffsetMap, OffsetReader, canonical};
 
@@ -92,6 +92,7 @@ impl OffsetStore {
         }
         let spec = TopicSpec { name: topic.to_owned(), ..self.spec.clone() };
         let own = OffsetStore::open(client, producer, &spec, Counter::default()).await?;
+        let own = own.written_by(self.log.leased_producer());
         Ok(OffsetStore { fallback: Some(Arc::new(Mirror::start(self.clone(), connector))), ..own })
     }
 
@@ -104,6 +105,11 @@ impl OffsetStore {
             fallback.store.log.read_to_end().await?;
         }
         self.log.read_to_end().await
+    }
+
+    /// See [`TopicLog::written_by`].
+    pub(crate) fn written_by(self, producer: Option<LeasedProducer>) -> OffsetStore {
+        OffsetStore { log: self.log.written_by(producer), ..self }
     }
 
     /// Every partition of a connector with its offset.

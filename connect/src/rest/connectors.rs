@@ -53,7 +53,7 @@ pub(super) async fn create(
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response> {
-    let herder = for_sender(herder, &headers, &body);
+    let herder = for_sender(herder, &headers, &body)?;
     let mut request = body::object(&body)?;
     let config = match request.remove("config") {
         Some(Value::Object(config)) => body::config(config)?,
@@ -107,7 +107,7 @@ pub(super) async fn put_config(
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response> {
-    let herder = for_sender(herder, &headers, &body);
+    let herder = for_sender(herder, &headers, &body)?;
     let config = body::config(body::object(&body)?)?;
     Ok(written(herder.put_config(&name, config, PutMode::CreateOrUpdate, None).await?))
 }
@@ -115,8 +115,10 @@ pub(super) async fn put_config(
 pub(super) async fn patch_config(
     Forwarding(herder): Forwarding,
     Path(name): Path<String>,
+    headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response> {
+    let herder = for_sender(herder, &headers, &body)?;
     let patch = body::patch(body::object(&body)?)?;
     Ok(written(herder.patch_config(&name, patch).await?))
 }

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::RestError;
 use crate::config::Config;
 use crate::herder::cluster::{Forward, Signature};
-use crate::herder::{Herder, TaskId};
+use crate::herder::{Herder, HerderError, TaskId};
 
 /// The herder, for a request that another worker may have to answer. It passes it on as often as `?forward=` allows.
 pub(super) struct Forwarding(pub(super) Herder);
@@ -31,21 +31,29 @@ impl FromRequestParts<Herder> for Forwarding {
 
 /// The herder for a configuration. One that a worker has signed comes from the program that this worker is part of, and is
 /// taken as [`Herder::put_config`] takes it there.
-pub(super) fn for_sender(herder: Herder, headers: &HeaderMap, body: &[u8]) -> Herder {
-    let signature = Signature::from_headers(headers);
-    let keys = herder.started().map(|started| started.peers.keys.clone());
-    match keys.and_then(|keys| keys.verify(body, signature.as_ref())) {
-        Ok(()) => Herder { files: None, checks_live: false, ..herder },
-        Err(_) => herder,
+pub(super) fn for_sender(
+    herder: Herder,
+    headers: &HeaderMap,
+    body: &[u8],
+) -> Result<Herder, RestError> {
+    let Some(signature) = Signature::from_headers(headers) else { return Ok(herder) };
+    match herder.started()?.peers.keys.verify(body, Some(&signature)) {
+        Ok(()) => Ok(Herder { files: None, checks_live: false, ..herder }),
+        Err(HerderError::Forbidden(why)) => {
+            let why = format!("{why}, which may have been renewed; send the request again");
+            Err(HerderError::Conflict(why).into())
+        }
+        Err(error) => Err(error.into()),
     }
 }
 
-fn check_signature(herder: &Herder, headers: &HeaderMap, body: &[u8]) -> Result<(), RestError> {
+/// Whether a worker has signed the request. If none has, that is an error where the group's protocol has signatures.
+fn check_signature(herder: &Herder, headers: &HeaderMap, body: &[u8]) -> Result<bool, RestError> {
     let started = herder.started()?;
-    if started.role.borrow().requires_signatures {
-        started.peers.keys.verify(body, Signature::from_headers(headers).as_ref())?;
+    match started.peers.keys.verify(body, Signature::from_headers(headers).as_ref()) {
+        Err(error) if started.role.borrow().requires_signatures => Err(error.into()),
+        verified => Ok(verified.is_ok()),
     }
-    Ok(())
 }
 
 /// The worker that runs a connector hands in the configurations of its tasks.
@@ -55,9 +63,12 @@ pub(super) async fn put_task_configs(
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<StatusCode, RestError> {
-    check_signature(&herder, &headers, &body)?;
+    let is_signed = check_signature(&herder, &headers, &body)?;
     let configs: Vec<Config> = serde_json::from_slice(&body)
         .map_err(|_| RestError::bad_request("the body must be an array of configurations"))?;
+    if !is_signed {
+        herder.check_task_files(&name, &configs).await?;
+    }
     herder.started()?.put_task_configs(&name, configs, herder.forward).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -53,6 +53,9 @@ pub(super) fn parse(body: &Bytes) -> Result<Vec<ConnectorOffset>, RestError> {
     offsets
         .into_iter()
         .map(|mut one| {
+            if !one.is_object() {
+                return Err(RestError::bad_request("each of 'offsets' must be a JSON object"));
+            }
             let partition = map(one["partition"].take())?
                 .ok_or_else(|| RestError::bad_request("an offset must have a partition"))?;
             Ok(ConnectorOffset { partition, offset: map(one["offset"].take())? })
@@ -86,6 +89,7 @@ mod tests {
         assert_eq!(offsets[1].offset, None);
         for bad in [
             "{}",
+            r#"{"offsets":[1]}"#,
             r#"{"offsets":{}}"#,
             r#"{"offsets":[{"offset":{}}]}"#,
             r#"{"offsets":[{"partition":1}]}"#,

@@ -45,8 +45,8 @@ pub(crate) fn task_def() -> ConfigDef {
 pub(crate) struct TaskSettings {
     /// Whether source tasks write in transactions.
     pub(crate) exactly_once: bool,
-    /// The worker's group, with which transactional ids begin.
-    pub(crate) group_id: String,
+    /// The group that the worker is in, with which transactional ids begin.
+    pub(crate) group_id: Arc<parking_lot::Mutex<String>>,
     /// The worker's config and status topics, in which no connector may keep offsets.
     pub(crate) reserved_topics: Vec<String>,
     pub(crate) stall_timeout: Duration,
@@ -58,7 +58,7 @@ impl TaskSettings {
         let number = |key| parsed.int(key).unwrap_or_default().unsigned_abs();
         TaskSettings {
             exactly_once: is_word(parsed, EXACTLY_ONCE, "enabled"),
-            group_id: DEFAULT_GROUP_ID.to_owned(),
+            group_id: Arc::new(DEFAULT_GROUP_ID.to_owned().into()),
             reserved_topics: Vec::new(),
             stall_timeout: Duration::from_millis(number(STALL_TIMEOUT_MS)),
             budget: Budget::new(usize::try_from(number(BUFFER_MEMORY)).unwrap_or(usize::MAX)),

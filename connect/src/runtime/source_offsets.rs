@@ -80,7 +80,7 @@ pub async fn alter(
         // Not Kafka's `<group>-<connector>`: for a connector `a-0` that is the id of the first task of `a`.
         let id = TransactionConfig::new(format!(
             "{}-{connector}-offsets",
-            shared.settings.tasks.group_id
+            shared.settings.tasks.group_id.lock()
         ));
         let producer = TransactionalProducer::new(&shared.client, ProducerConfig::default(), id);
         producer.init_transactions().await?;

@@ -116,6 +116,14 @@ fn open_when_free(path: &Path) -> Result<JournaledFile, JournalError> {
     }
 }
 
+/// A worker that is paused keeps its lock until it goes on or ends.
+fn not_opened(error: JournalError) -> ConnectError {
+    match error {
+        JournalError::Locked { .. } => ConnectError::retriable(error.to_string()),
+        _ => ConnectError::fatal(error.to_string()),
+    }
+}
+
 impl SinkTask for FileStreamSinkTask {
     fn start<'a>(
         &'a mut self,
@@ -132,7 +140,7 @@ impl SinkTask for FileStreamSinkTask {
             let path = context.connector.file(parsed.text(FILE).unwrap_or_default());
             let opened = tokio::task::spawn_blocking(move || open_when_free(&path)).await;
             let opened = opened.map_err(|e| ConnectError::fatal(e.to_string()))?;
-            self.file = Some(opened.map_err(|e| ConnectError::fatal(e.to_string()))?);
+            self.file = Some(opened.map_err(not_opened)?);
             Ok(())
         })
     }
@@ -232,6 +240,14 @@ mod tests {
         ) -> BoxFuture<'a, Result<(), ConnectError>> {
             Box::pin(std::future::ready(Err(error)))
         }
+    }
+
+    #[test]
+    fn a_task_whose_file_is_locked_starts_again() {
+        let dir = tempfile::tempdir().unwrap();
+        let _holder = JournaledFile::open(&dir.path().join("out.txt")).unwrap();
+        let error = JournaledFile::open(&dir.path().join("out.txt")).unwrap_err();
+        assert!(matches!(not_opened(error), ConnectError::Retriable(_)));
     }
 
     async fn start(dir: &Path, format: &str) -> Result<Box<dyn SinkTask>, ConnectError> {

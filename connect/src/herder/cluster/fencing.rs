@@ -28,8 +28,19 @@ impl Started {
         Ok(())
     }
 
+    /// Aborts the transaction of a write that has failed or whose caller has gone: nobody can read past it.
+    pub(super) async fn abort_abandoned_write(&self) -> Result<(), HerderError> {
+        if self.shared.settings.group().fences_leaders {
+            let mut producer = self.leader_producer.lock().await;
+            if producer.is_none() && self.role.borrow().leads() {
+                *producer = Some(self.new_leader_producer().await?);
+            }
+        }
+        Ok(())
+    }
+
     async fn new_leader_producer(&self) -> Result<TransactionalProducer, HerderError> {
-        let id = format!("connect-cluster-{}", self.shared.settings.tasks.group_id);
+        let id = format!("connect-cluster-{}", self.shared.settings.tasks.group_id.lock());
         let (client, config) = (&self.shared.client, ProducerConfig::default());
         let producer = TransactionalProducer::new(client, config, TransactionConfig::new(id));
         producer.init_transactions().await.map_err(not_written)?;
@@ -76,20 +87,35 @@ impl Started {
         if self.forward_to_leader(&request, forward).await? {
             return Ok(());
         }
-        let _no_task_configs = self.writing_tasks.lock().await;
-        self.read_configs().await?;
+        // A second round beside this one would fence the tasks that this one lets start.
+        let round = self.task_counts.fencing_lock(name);
+        let _one_round = round.lock().await;
+        let group = self.shared.settings.tasks.group_id.lock().clone();
+        let mut fenced = None;
+        loop {
+            let no_task_configs = self.writing_tasks.lock().await;
+            self.catch_up_as_leader().await?;
+            let (tasks, count) = (self.committed_tasks(name)?, self.task_counts.of(name));
+            if count.is_current {
+                return Ok(());
+            }
+            if fenced == Some(count) {
+                return self.write_as_leader(vec![TaskCounts::record(name, tasks)]).await;
+            }
+            // Fencing may take a minute, and other connectors need the lock.
+            drop(no_task_configs);
+            let ended = fence_tasks(&self.shared.client, &group, name, count.to_fence(tasks)).await;
+            ended.map_err(|error| HerderError::Timeout(error.to_string()))?;
+            fenced = Some(count);
+        }
+    }
+
+    fn committed_tasks(&self, name: &str) -> Result<u32, HerderError> {
         let entry = self.machine.lock().config().get(name).cloned();
         let entry =
             entry.ok_or_else(|| HerderError::NotFound(format!("Connector {name} not found")))?;
         let tasks = entry.applied.map_or(0, |applied| applied.tasks.len());
-        let (tasks, count) = (u32::try_from(tasks).unwrap_or(u32::MAX), self.task_counts.of(name));
-        if count.is_current {
-            return Ok(());
-        }
-        let (client, group) = (&self.shared.client, &self.shared.settings.tasks.group_id);
-        let fenced = fence_tasks(client, group, name, count.to_fence(tasks)).await;
-        fenced.map_err(|error| HerderError::Timeout(error.to_string()))?;
-        self.write_as_leader(vec![TaskCounts::record(name, tasks)]).await
+        Ok(u32::try_from(tasks).unwrap_or(u32::MAX))
     }
 }
 

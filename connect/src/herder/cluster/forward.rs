@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::http::{Method, StatusCode, header};
 use serde_json::Value as Json;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout};
 
 use super::{Leader, SessionKeys};
 use crate::herder::HerderError;
@@ -12,6 +12,8 @@ use crate::herder::service::Started;
 
 /// How long a request waits for a rebalance to end.
 pub(crate) const REBALANCE_WAIT: Duration = Duration::from_secs(10);
+/// How long to wait before a leader that has refused the connection is tried again.
+const RETRY_DELAY: Duration = Duration::from_millis(250);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_ANSWER_BYTES: usize = 8 << 20;
 
@@ -167,7 +169,11 @@ impl Started {
                     return Ok(true);
                 }
             }
-            timeout_at(deadline, roles.changed()).await.map_err(|_| rebalancing())?.ok();
+            if Instant::now() >= deadline {
+                return Err(rebalancing());
+            }
+            // A leader that starts again under its URL does not change the role.
+            timeout(RETRY_DELAY, roles.changed()).await.ok();
         }
     }
 }

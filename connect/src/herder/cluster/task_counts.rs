@@ -19,6 +19,8 @@ pub(super) struct TaskCount {
     tasks: u32,
     /// Whether no task configurations were committed since.
     pub(super) is_current: bool,
+    /// How often some were committed since.
+    commits: u64,
 }
 
 impl TaskCount {
@@ -30,7 +32,10 @@ impl TaskCount {
 
 /// Clones share the counts.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct TaskCounts(Arc<Mutex<BTreeMap<String, TaskCount>>>);
+pub(crate) struct TaskCounts {
+    counts: Arc<Mutex<BTreeMap<String, TaskCount>>>,
+    fencing: Arc<Mutex<BTreeMap<String, Arc<tokio::sync::Mutex<()>>>>>,
+}
 
 impl TaskCounts {
     pub(super) fn record(name: &str, tasks: u32) -> (String, Option<String>) {
@@ -38,20 +43,29 @@ impl TaskCounts {
     }
 
     pub(super) fn of(&self, name: &str) -> TaskCount {
-        self.0.lock().get(name).copied().unwrap_or_default()
+        self.counts.lock().get(name).copied().unwrap_or_default()
+    }
+
+    /// The lock of whoever fences a connector's tasks.
+    pub(super) fn fencing_lock(&self, name: &str) -> Arc<tokio::sync::Mutex<()>> {
+        let mut locks = self.fencing.lock();
+        locks.retain(|_, lock| Arc::strong_count(lock) > 1);
+        Arc::clone(locks.entry(name.to_owned()).or_default())
     }
 
     /// Looks at every record of the config topic.
     pub(crate) fn observe(&self, record: &LogRecord) {
         let key = record.key.as_deref().and_then(|key| std::str::from_utf8(key).ok());
         let key = key.unwrap_or_default();
-        let mut counts = self.0.lock();
-        if let Some(count) = key.strip_prefix(COMMIT).and_then(|name| counts.get_mut(name)) {
+        let mut counts = self.counts.lock();
+        if let Some(name) = key.strip_prefix(COMMIT) {
+            let count = counts.entry(name.to_owned()).or_default();
             count.is_current = false;
+            count.commits += 1;
         } else if let Some(name) = key.strip_prefix(RECORD_PREFIX)
             && let Some(tasks) = record.value.as_deref().and_then(parse)
         {
-            counts.insert(name.to_owned(), TaskCount { tasks, is_current: true });
+            counts.insert(name.to_owned(), TaskCount { tasks, is_current: true, commits: 0 });
         }
     }
 }
@@ -76,6 +90,9 @@ mod tests {
         assert!(counts.of("a").is_current);
         observe(("commit-a".to_owned(), Some(r#"{"tasks":1}"#.to_owned())));
         assert_eq!((counts.of("a").is_current, counts.of("a").to_fence(1)), (false, 3));
+        let fenced = counts.of("a");
+        observe(("commit-a".to_owned(), Some(r#"{"tasks":3}"#.to_owned())));
+        assert_ne!(counts.of("a"), fenced, "a commit during the fencing is noticed");
         observe(TaskCounts::record("a", 1));
         assert_eq!((counts.of("a").to_fence(1), counts.of("a").to_fence(0)), (0, 1));
     }

@@ -3,16 +3,19 @@
 use std::time::{Duration, SystemTime};
 
 use axum::http::Method;
+use client::ProduceError;
 use serde_json::json;
-use tokio::sync::oneshot;
+use tokio::sync::{MutexGuard, oneshot};
+use tokio::time::{Instant, timeout_at};
 
-use super::{Forward, Request, connector_path, rebalancing};
+use super::{Forward, Leader, REBALANCE_WAIT, Request, connector_path, rebalancing};
 use crate::config::Config;
-use crate::herder::HerderError;
 use crate::herder::config_record::ConfigRecord;
 use crate::herder::executor::Message;
 use crate::herder::machine::Event;
 use crate::herder::service::Started;
+use crate::herder::{HerderError, TargetState};
+use crate::kafka::StoreError;
 
 /// How long a request may wait for the config topic, as Kafka's.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(90);
@@ -24,9 +27,40 @@ impl Started {
         self.wait_until_handled().await
     }
 
-    /// As [`Started::read_configs`], unless this worker is the one that writes them.
+    /// Waits until the machine knows everything that is in the status topic now.
+    pub(crate) async fn read_statuses(&self) -> Result<(), HerderError> {
+        if let Some(log) = &self.status_log {
+            log.read_to_end().await?;
+        }
+        self.wait_until_handled().await
+    }
+
+    /// As [`Started::read_configs`], for a request. A leader needs it too: it may not have read all that the last one wrote.
     pub(crate) async fn catch_up(&self) -> Result<(), HerderError> {
-        if self.role.borrow().leads() { Ok(()) } else { self.read_configs().await }
+        self.abort_abandoned_write().await?;
+        self.read_configs().await
+    }
+
+    /// Returns when this worker leads and knows the whole config topic. It waits for a rebalance to end.
+    pub(crate) async fn catch_up_as_leader(&self) -> Result<(), HerderError> {
+        let (mut roles, deadline) = (self.role.subscribe(), Instant::now() + REBALANCE_WAIT);
+        loop {
+            let known = roles.wait_for(|role| role.leads() || matches!(role.leader, Leader::At(_)));
+            if !matches!(timeout_at(deadline, known).await, Ok(Ok(role)) if role.leads()) {
+                return Err(rebalancing());
+            }
+            self.catch_up().await?;
+            if self.role.borrow().leads() {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Takes the lock on writing. What the machine then says of configurations holds until it is released.
+    pub(crate) async fn lock_writing(&self) -> Result<MutexGuard<'_, ()>, HerderError> {
+        let guard = self.writing.lock().await;
+        self.catch_up_as_leader().await?;
+        Ok(guard)
     }
 
     /// Writes records to the config topic as the leader, and returns when the machine has taken them in.
@@ -44,7 +78,8 @@ impl Started {
         if self.shared.settings.group().fences_leaders {
             within_timeout(self.write_in_transaction(records)).await?;
         } else {
-            self.write_encoded(records).await?;
+            within_timeout(async { self.leaders_log.write(records).await.map_err(not_written) })
+                .await?;
         }
         self.wait_until_handled().await
     }
@@ -71,10 +106,14 @@ impl Started {
         }
         // Not under the lock on writing: who holds it may be waiting for the connector to stop.
         let _one_at_a_time = self.writing_tasks.lock().await;
-        if self.machine.lock().config().get(name).is_none() {
-            return Err(HerderError::NotFound(format!("Connector {name} not found")));
+        self.catch_up_as_leader().await?;
+        let target = self.machine.lock().config().get(name).map(|entry| entry.target);
+        match target {
+            None => Err(HerderError::NotFound(format!("Connector {name} not found"))),
+            // Its worker has yet to read that it is stopped.
+            Some(TargetState::Stopped) if !configs.is_empty() => Ok(()),
+            Some(_) => self.write(&ConfigRecord::of_tasks(name, configs)).await,
         }
-        self.write(&ConfigRecord::of_tasks(name, configs)).await
     }
 
     /// Writes a new session key, if one is due. For the leader.
@@ -99,6 +138,16 @@ impl Started {
         let sent = self.events.send(Message::Barrier(done)).await;
         sent.map_err(|_| HerderError::Closed)?;
         handled.await.map_err(|_| HerderError::Closed)
+    }
+}
+
+fn not_written(error: StoreError) -> HerderError {
+    let why = "This worker has ceased to be the leader; the request may have taken effect";
+    match error {
+        StoreError::Produce { source: ProduceError::Closed, .. } => {
+            HerderError::Timeout(why.to_owned())
+        }
+        other => other.into(),
     }
 }
 

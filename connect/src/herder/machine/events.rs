@@ -88,17 +88,31 @@ impl Machine {
     }
 
     fn take_config(&mut self, record: ConfigRecord, out: &mut Vec<Command>) {
-        if let ConfigRecord::Commit { name, .. } = &record
-            && let Some(run) = self.connectors.get_mut(name)
-        {
-            run.proposed = None;
-        }
+        let committed = match &record {
+            ConfigRecord::Commit { name, .. } => Some(name.clone()),
+            _ => None,
+        };
         if let ConfigRecord::Connector { name, config: None } = &record
             && self.ownership.is_leader()
         {
             self.reset_topics(name, out);
         }
         self.config.apply(record);
+        if let Some(name) = committed {
+            self.check_commit(&name, out);
+        }
+    }
+
+    /// Writes a connector's task configurations again after others were committed: those of a former owner may come late.
+    fn check_commit(&mut self, name: &str, out: &mut Vec<Command>) {
+        let Some(run) = self.connectors.get_mut(name) else { return };
+        run.proposed = None;
+        let epoch = run.epoch;
+        match (&run.phase, run.tasks.clone()) {
+            (Phase::Running, Some(tasks)) => self.propose(name, epoch, tasks, out),
+            (Phase::Stopped, _) => self.commit_no_tasks(name, epoch, out),
+            _ => {}
+        }
     }
 
     fn take_status(&mut self, record: StatusRecord) {
@@ -175,6 +189,7 @@ impl Machine {
         let Some(run) = self.connectors.get_mut(name).filter(|run| run.epoch == epoch) else {
             return;
         };
+        run.tasks = Some(configs.clone());
         let Some(entry) = self.config.get(name) else { return };
         let applied = entry.applied.as_ref().is_some_and(|applied| {
             applied.connector == run.config

@@ -47,6 +47,8 @@ struct ConnectorRun {
     restart: bool,
     /// Task configurations that were written and have not been read back.
     proposed: Option<Vec<Config>>,
+    /// The task configurations that it has made last.
+    tasks: Option<Vec<Config>>,
 }
 
 #[derive(Debug)]
@@ -131,6 +133,11 @@ impl Machine {
             StatusKey::Task(id) => Some((id, status)),
             StatusKey::Connector(_) => None,
         })
+    }
+
+    /// Whether a run of a connector has not ended.
+    pub(crate) fn has_run(&self, name: &str, epoch: Epoch) -> bool {
+        self.connectors.get(name).is_some_and(|run| run.epoch == epoch)
     }
 
     /// What a task waits for.

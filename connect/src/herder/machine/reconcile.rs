@@ -75,6 +75,7 @@ impl Machine {
             phase,
             restart: false,
             proposed: None,
+            tasks: None,
         };
         self.connectors.insert(name.to_owned(), run);
         if running {
@@ -85,7 +86,7 @@ impl Machine {
     }
 
     /// A connector that is STOPPED has no tasks: they are made anew when it is resumed.
-    fn commit_no_tasks(&mut self, name: &str, epoch: Epoch, out: &mut Vec<Command>) {
+    pub(super) fn commit_no_tasks(&mut self, name: &str, epoch: Epoch, out: &mut Vec<Command>) {
         let entry = self.config.get(name);
         let none = entry
             .and_then(|entry| entry.applied.as_ref())

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use super::super::names::{State, TargetState};
 use super::super::status_record::{Status, StatusKey, StatusRecord};
 use super::{Command, Machine, Phase};
+use crate::herder::TRYING_AGAIN;
 
 /// The generation of a status that no worker has written: that of something new, which waits to be assigned.
 const NO_GENERATION: i32 = -1;
@@ -110,7 +111,8 @@ impl Machine {
     }
 
     fn runs_elsewhere(&self, status: &Status) -> bool {
-        matches!(status.state, State::Running | State::Paused | State::Restarting)
+        let starts_again = status.trace.as_ref().is_some_and(|trace| trace.contains(TRYING_AGAIN));
+        (starts_again || matches!(status.state, State::Running | State::Paused | State::Restarting))
             && status.worker_id != self.worker_id
             && !self.ownership.has_left(&status.worker_id)
     }

@@ -91,3 +91,31 @@ fn the_leader_corrects_what_a_lost_worker_has_left() {
     ];
     assert_eq!(commands, expected.map(Command::WriteStatus));
 }
+
+#[test]
+fn the_owner_writes_its_task_configurations_again_after_a_former_owners() {
+    let mut machine = worker();
+    let share = Share { connectors: ["a".to_owned()].into(), ..assigned(5, &[]) };
+    let commands = machine.handle(Event::Assigned(share));
+    let Command::StartConnector { epoch, .. } = commands[0] else { panic!("{commands:?}") };
+    machine.handle(Event::ConnectorRunning { name: "a".into(), epoch });
+    let own = vec![Config::new(); 2];
+    machine.handle(Event::TaskConfigs { name: "a".into(), epoch, configs: own.clone() });
+    let mut commit = |configs| -> Vec<Command> {
+        let records = ConfigRecord::of_tasks("a", configs).into_iter();
+        records.flat_map(|record| machine.handle(Event::Config(record))).collect()
+    };
+    let late = vec![Config::from([("file".to_owned(), "old".to_owned())]); 2];
+    let records = ConfigRecord::of_tasks("a", own.clone());
+    assert_eq!(commit(late), [Command::WriteConfig { name: "a".into(), epoch, records }]);
+    assert_eq!(commit(own), []);
+}
+
+#[test]
+fn a_task_that_will_start_again_on_another_worker_has_not_stopped() {
+    let mut machine = worker();
+    let trace = Some(format!("{}: no database", crate::herder::TRYING_AGAIN));
+    let status = Status { state: State::Failed, trace, worker_id: "w2".into(), generation: 3 };
+    machine.handle(Event::Status(StatusRecord::Status { key: task(0), status: Some(status) }));
+    assert!(machine.has_tasks_running("a"));
+}

@@ -6,6 +6,7 @@
 //! A standalone worker has logs of the same kind without topics.
 
 mod error;
+mod leased;
 mod local;
 mod topic;
 
@@ -18,6 +19,7 @@ use self::topic::Topic;
 use super::topics::TopicSpec;
 
 pub use error::StoreError;
+pub(crate) use leased::{LeasedProducer, Permission, Permit};
 pub(crate) use local::Save;
 
 /// A record of the log.
@@ -69,6 +71,21 @@ impl TopicLog {
     /// A log without a topic. `reader` gets each record once `save` has returned for it.
     pub(crate) fn local(name: &'static str, reader: Reader, save: Option<Save>) -> TopicLog {
         TopicLog(Backing::Local(LocalLog::new(name, reader, save)))
+    }
+
+    /// The same log, written by `producer` if there is one.
+    pub(crate) fn written_by(mut self, producer: Option<LeasedProducer>) -> TopicLog {
+        if let Backing::Topic(topic) = &mut self.0 {
+            topic.leased = producer;
+        }
+        self
+    }
+
+    pub(crate) fn leased_producer(&self) -> Option<LeasedProducer> {
+        match &self.0 {
+            Backing::Topic(topic) => topic.leased.clone(),
+            Backing::Local(_) => None,
+        }
     }
 
     pub fn topic(&self) -> &str {

@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+use super::leased::{LeasedProducer, produce};
 use super::{LogRecord, Reader, StoreError};
 use crate::kafka::TopicSpec;
 
@@ -22,6 +23,8 @@ type Positions = BTreeMap<i32, i64>;
 pub(super) struct Topic {
     client: Client,
     producer: Producer,
+    /// Writes instead of `producer`.
+    pub(super) leased: Option<LeasedProducer>,
     topic: Str,
     positions: watch::Receiver<Positions>,
     pub(super) last_offset: watch::Receiver<Option<i64>>,
@@ -73,6 +76,7 @@ impl Topic {
         Ok(Topic {
             client: client.clone(),
             producer: producer.clone(),
+            leased: None,
             topic,
             positions,
             last_offset,
@@ -92,21 +96,21 @@ impl Topic {
     }
 
     pub(super) async fn write(&self, records: Vec<LogRecord>) -> Result<(), StoreError> {
-        let produce = |source| StoreError::Produce { topic: self.topic.to_string(), source };
-        let mut deliveries = Vec::with_capacity(records.len());
-        for LogRecord { key, value } in records {
-            let record = ProducerRecord {
-                topic: self.topic.clone(),
-                key,
-                value,
-                ..ProducerRecord::default()
-            };
-            deliveries.push(self.producer.send(record).await.map_err(produce)?);
-        }
+        let record = |LogRecord { key, value }| ProducerRecord {
+            topic: self.topic.clone(),
+            key,
+            value,
+            ..ProducerRecord::default()
+        };
+        let records = records.into_iter().map(record).collect();
+        let produced = match &self.leased {
+            Some(leased) => leased.produce(records).await,
+            None => produce(&self.producer, records).await,
+        };
+        let failed = |source| StoreError::Produce { topic: self.topic.to_string(), source };
         let mut written = Positions::new();
         let mut unknown = false;
-        for delivery in deliveries {
-            let metadata = delivery.await.map_err(produce)?;
+        for metadata in produced.map_err(failed)? {
             // A repeated batch is acknowledged without its offset.
             unknown |= metadata.offset < 0;
             written.insert(metadata.partition, metadata.offset + 1);

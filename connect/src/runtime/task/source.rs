@@ -50,8 +50,10 @@ impl Setup<'_> {
     fn transactions(&self) -> (TransactionConfig, Boundary) {
         let settings = &self.shared.settings;
         let boundary = Boundary::new(&self.parsed, settings.offset_flush_interval);
-        let mut config =
-            TransactionConfig::new(transactional_id(&settings.tasks.group_id, &self.start.id));
+        let mut config = TransactionConfig::new(transactional_id(
+            &settings.tasks.group_id.lock(),
+            &self.start.id,
+        ));
         config.transaction_timeout_ms = overrides::transaction_timeout_ms(
             &settings.properties,
             self.connector_config(),

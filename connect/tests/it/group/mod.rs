@@ -3,6 +3,7 @@
 mod alone;
 mod exactly_once;
 mod forwarding;
+mod leader;
 mod probe;
 mod proxy;
 mod sharing;

@@ -1,0 +1,63 @@
+//! What the leader writes, and what a former one must not.
+
+use connect::WorkerConfig;
+use connect::herder::PutMode;
+use reqwest::Method;
+use serde_json::json;
+
+use super::proxy::Proxy;
+use super::{join, member_config, put_probe, until_shared};
+use crate::support::{Platform, eventually};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_former_leader_does_not_send_what_it_could_not_write() {
+    let platform = Platform::without_worker().await;
+    let proxy = Proxy::start(platform.bootstrap().parse().unwrap()).await;
+    let bootstrap = proxy.address.to_string();
+    let former = join(WorkerConfig { bootstrap, ..member_config(&platform) }).await;
+    let next = join(member_config(&platform)).await;
+    put_probe(&former, "kept", 2).await;
+    until_shared(&[&former, &next], "kept", 1).await;
+    proxy.cut_at(b"target-state-kept");
+    let herder = former.herder();
+    let deletion = tokio::spawn(async move { herder.delete("kept").await });
+    until_shared(&[&next], "kept", 2).await;
+    put_probe(&next, "kept", 4).await;
+    proxy.cut(false);
+    assert!(deletion.await.unwrap().is_err());
+    eventually("a write by the former leader", || async {
+        former.herder().resume("kept").await.map_err(|error| error.to_string())
+    })
+    .await;
+    assert_eq!(next.herder().info("kept").unwrap().config["tasks.max"], "4");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn unsigned_task_configurations_name_no_other_files_outside_the_folder() {
+    let mut platform = Platform::without_worker().await;
+    let mut config = member_config(&platform);
+    config.properties.insert("connect.protocol".to_owned(), "compatible".to_owned());
+    platform.start_worker_with(config).await;
+    let config = json!({ "connector.class": "FileStreamSource", "file": "in.txt", "topic": "t" });
+    platform.create("a", config.clone()).await;
+    for (file, expected) in [("../outside.txt", 400), ("in.txt", 204)] {
+        let tasks = Some(json!([{ "file": file, "topic": "t" }]));
+        let (code, answer) = platform.request(Method::POST, "/connectors/a/tasks", tasks).await;
+        assert_eq!(code, expected, "{answer}");
+    }
+    let dots = Some(json!({ "name": "..", "config": config }));
+    assert_eq!(platform.request(Method::POST, "/connectors", dots).await.0, 400);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_program_patches_through_a_follower_as_it_puts() {
+    let platform = Platform::without_worker().await;
+    let (_leader, follower) =
+        (join(member_config(&platform)).await, join(member_config(&platform)).await);
+    let config = json!({ "connector.class": "FileStreamSource", "file": "in.txt", "topic": "t" });
+    let (herder, config) = (follower.herder(), serde_json::from_value(config).unwrap());
+    herder.put_config("a", config, PutMode::Create, None).await.unwrap();
+    let outside = platform.file("../outside.txt").display().to_string();
+    let put = herder.patch_config("a", [("file".to_owned(), Some(outside.clone()))]).await.unwrap();
+    assert_eq!(put.info.config["file"], outside);
+}
