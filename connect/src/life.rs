@@ -25,6 +25,17 @@ const START_BACK_OFF: Duration = Duration::from_secs(1);
 /// How long the last records may take to be written when the worker ends: its brokers may be away.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// For how many times `worker.sync.timeout.ms` a worker stays out of a group whose offsets differ. Each attempt to join may stall
+/// the group for that timeout.
+const ABSENCE_IN_SYNC_TIMEOUTS: u32 = 10;
+
+/// Why a worker leaves its group and joins again.
+enum Departure {
+    /// Another worker has joined under this one's name.
+    Replaced,
+    OtherOffsets,
+}
+
 /// What a worker has from its start to its end.
 pub(crate) struct Life {
     pub(crate) config: WorkerConfig,
@@ -75,6 +86,13 @@ impl Life {
         if !matches!(*self.phase.borrow(), Phase::Started(_)) {
             self.phase.send_replace(Phase::Starting(format!("Worker is still starting up: {why}")));
         }
+    }
+
+    /// Also for a worker that was admitted before: it runs nothing now.
+    fn show_refused(&self, why: &str) {
+        let why = format!("it cannot join the group.id {}: {why}", self.config.group_id);
+        tracing::warn!(why, "the worker runs no connectors; trying again");
+        self.phase.send_replace(Phase::Starting(format!("Worker is not in its group: {why}")));
     }
 
     /// Reads the three topics and starts the executor.
@@ -138,6 +156,7 @@ impl Life {
                 running.close().await;
                 return None;
             };
+            let mut absence = Duration::ZERO;
             tokio::select! {
                 () = stop.cancelled() => {
                     // Heartbeats go on meanwhile, so that tasks may commit.
@@ -146,15 +165,29 @@ impl Life {
                 }
                 () = membership.serve(self.changes.subscribe()) => {}
                 _ = moves.changed() => {}
-                () = self.until_replaced(&membership, &worker, own_group) => names = names.renamed(),
+                departure = self.follow_admissions(&membership, &worker, own_group) => match departure {
+                    Departure::Replaced => names = names.renamed(),
+                    Departure::OtherOffsets => absence = self.absence(),
+                },
             }
             self.release_everything(&worker).await;
             membership.leave().await;
+            stop.run_until_cancelled(tokio::time::sleep(absence)).await;
         }
     }
 
-    /// Acts on what the group answers, until another worker joins under this one's name.
-    async fn until_replaced(&self, membership: &Membership, worker: &Arc<Started>, own: &OwnGroup) {
+    fn absence(&self) -> Duration {
+        Duration::from_millis(self.settings.group().sync_timeout_ms.into())
+            * ABSENCE_IN_SYNC_TIMEOUTS
+    }
+
+    /// Acts on what the group answers, until the worker has to leave it.
+    async fn follow_admissions(
+        &self,
+        membership: &Membership,
+        worker: &Arc<Started>,
+        own: &OwnGroup,
+    ) -> Departure {
         let (group, mut admissions) = (&self.config.group_id, membership.admission());
         loop {
             let admission = admissions.borrow_and_update().clone();
@@ -163,13 +196,19 @@ impl Life {
                 Admission::Admitted => {
                     self.phase.send_replace(Phase::Started(Arc::clone(worker)));
                 }
-                Admission::Replaced => return,
+                Admission::Replaced => return Departure::Replaced,
                 Admission::Refused(why) => {
-                    self.show_waiting(&format!("it cannot join the group.id {group}: {why}"));
+                    self.show_refused(&why);
                     tokio::time::sleep(START_BACK_OFF).await;
                     membership.try_again();
                 }
-                Admission::OtherConfigTopic => {
+                Admission::OtherOffsets(protocol) if own.may_leave_workers_behind(protocol) => {
+                    self.show_refused(
+                        "its workers do not all have the same config.storage.topic; give each set of topics its own group.id",
+                    );
+                    return Departure::OtherOffsets;
+                }
+                Admission::OtherConfigTopic | Admission::OtherOffsets(_) => {
                     tracing::warn!(
                         "workers with another config.storage.topic use the group.id {group}; this one uses {} instead",
                         own.id
@@ -178,7 +217,7 @@ impl Life {
                 }
             }
             if admissions.changed().await.is_err() {
-                return;
+                return Departure::Replaced;
             }
         }
     }

@@ -15,7 +15,8 @@ pub(super) fn refusal(url: &str) -> String {
     format!(
         "another worker advertises {url} too, or the leader is on another machine and one of them advertises a loopback \
          address; give each worker an address that the others reach, with --rest-listen and --advertise-url, or with \
-         listeners and rest.advertised.host.name"
+         listeners and rest.advertised.host.name; workers that share a loopback address under different host names each \
+         need a worker.instance.name"
     )
 }
 

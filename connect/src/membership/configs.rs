@@ -72,7 +72,8 @@ impl Shared {
             && self.end_offset().await? < offset
         {
             self.mismatch.lock().is_certain = true;
-            self.admission.send_replace(Admission::OtherConfigTopic);
+            let protocol = self.member.lock().protocol();
+            self.admission.send_replace(Admission::OtherOffsets(protocol));
         }
         Ok(())
     }

@@ -32,8 +32,10 @@ pub(crate) enum Admission {
     Refused(String),
     /// Another worker has joined under this one's name.
     Replaced,
-    /// Other workers of the group have another config topic.
+    /// The leader's name shows that it has another config topic.
     OtherConfigTopic,
+    /// The offsets under this protocol show that some worker has another config topic, but not which worker.
+    OtherOffsets(Option<Protocol>),
 }
 
 /// What the three sides share.

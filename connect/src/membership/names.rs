@@ -7,7 +7,10 @@
 //! note in their config topic that all its workers use a group of their own from now on.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
+use connect_group::Protocol;
 use crc_fast::CrcAlgorithm;
 use serde_json::json;
 use tokio::sync::watch;
@@ -113,6 +116,7 @@ pub(crate) struct OwnGroup {
     pub(crate) id: String,
     pub(crate) is_in_use: watch::Sender<bool>,
     record_key: String,
+    has_session_key: Arc<AtomicBool>,
 }
 
 impl OwnGroup {
@@ -121,7 +125,14 @@ impl OwnGroup {
             id: format!("{}-{}", config.group_id, config.config_topic),
             is_in_use: watch::Sender::new(false),
             record_key: format!("group-instead-of-{}", config.group_id),
+            has_session_key: Arc::default(),
         }
+    }
+
+    /// Whether Kafka's workers may have this config topic. They would not move with it, and every task would run twice.
+    /// Under the sessioned protocol, a topic that they use has a session key.
+    pub(crate) fn may_leave_workers_behind(&self, protocol: Option<Protocol>) -> bool {
+        protocol != Some(Protocol::Sessioned) || self.has_session_key.load(Ordering::SeqCst)
     }
 
     pub(crate) fn warn(&self) {
@@ -139,6 +150,9 @@ impl OwnGroup {
 
     /// Takes a record of the config topic. False when it is of another kind.
     pub(crate) fn take(&self, record: &LogRecord) -> bool {
+        if record.key.as_deref() == Some(b"session-key".as_slice()) {
+            self.has_session_key.store(true, Ordering::SeqCst);
+        }
         let is_move = record.key.as_deref() == Some(self.record_key.as_bytes());
         if is_move {
             let is_in_use = record.value.is_some();

@@ -82,8 +82,12 @@ impl Shared {
             let has_failed = sent.failed && !self.names.shows_this_topic(&assigned.leader_id);
             self.note_round(has_failed.then(|| vec![sent.config_offset]));
         }
-        let is_foreign = assigned.data.is_empty() || self.mismatch.lock().is_certain;
-        let Some(protocol) = Protocol::from_name(&assigned.protocol).filter(|_| !is_foreign) else {
+        let protocol = Protocol::from_name(&assigned.protocol);
+        if self.mismatch.lock().is_certain {
+            self.update(|member, _| member.lost());
+            return Admission::OtherOffsets(protocol);
+        }
+        let Some(protocol) = protocol.filter(|_| !assigned.data.is_empty()) else {
             self.update(|member, _| member.lost());
             return Admission::OtherConfigTopic;
         };

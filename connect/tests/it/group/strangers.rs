@@ -12,6 +12,7 @@ use connect::Worker;
 use connect_group::{Assignment, PROTOCOL_TYPE, Protocol, WorkerState};
 use protocol::Str;
 use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
 
 use super::{join, member_config, put_probe, until_shared};
 use crate::support::{Platform, eventually};
@@ -24,8 +25,8 @@ struct Stranger {
 }
 
 impl Stranger {
-    /// It joins again whenever it gets an assignment by another offset than its own.
-    async fn join(platform: &Platform, offset: i64) -> Assignment {
+    /// It joins again whenever it gets an assignment by another offset than its own, and leaves when the token is cancelled.
+    async fn join(platform: &Platform, offset: i64) -> CancellationToken {
         let (assignment, mut assignments) = watch::channel(None);
         let config =
             GroupConfig { heartbeat_interval_ms: 100, ..GroupConfig::new("connect-cluster") };
@@ -34,16 +35,19 @@ impl Stranger {
             config,
             Arc::new(Stranger { offset, assignment }),
         );
-        let first = assignments.wait_for(Option::is_some).await.unwrap().clone().unwrap();
+        assignments.wait_for(Option::is_some).await.unwrap();
+        let leave = CancellationToken::new();
+        let leaving = leave.clone();
         tokio::spawn(async move {
-            loop {
+            while !leaving.is_cancelled() {
                 if assignments.borrow().as_ref().is_some_and(|last| last.config_offset != offset) {
                     member.rejoin();
                 }
                 tokio::time::sleep(std::time::Duration::from_millis(100)).await;
             }
+            member.leave_for_good().await;
         });
-        first
+        leave
     }
 }
 
@@ -91,22 +95,18 @@ impl GroupProtocol for Stranger {
     }
 }
 
-/// The stranger is ahead or behind, and leads or follows.
+/// The stranger leads, and is ahead or behind. The config topic has no session key.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_worker_leaves_the_group_to_kafkas_workers_with_another_config_topic() {
-    let case = async |offset: i64, leads: bool| {
-        let (platform, name) = (Platform::without_worker().await, format!("beside{offset}{leads}"));
+    let case = async |offset: i64| {
+        let (platform, name) = (Platform::without_worker().await, format!("beside{offset}"));
         let mut config = member_config(&platform);
         config.properties.insert("worker.sync.timeout.ms".to_owned(), "1000".to_owned());
-        let mut worker = join(config.clone()).await;
+        let worker = join(config.clone()).await;
         put_probe(&worker, &name, 2).await;
-        if leads {
-            worker.shutdown().await;
-            Stranger::join(&platform, offset).await;
-            worker = Worker::start(config).await.unwrap();
-        } else {
-            Stranger::join(&platform, offset).await;
-        }
+        worker.shutdown().await;
+        Stranger::join(&platform, offset).await;
+        let worker = Worker::start(config).await.unwrap();
         let admin = platform.client().admin();
         eventually("the worker moves", || async {
             let own = admin.describe_group("connect-cluster-connect-configs").await;
@@ -115,6 +115,38 @@ async fn a_worker_leaves_the_group_to_kafkas_workers_with_another_config_topic()
         })
         .await;
         until_shared(&[&worker], &name, 2).await;
+        worker.shutdown().await;
+    };
+    tokio::join!(case(1000), case(-1));
+}
+
+/// The stranger is ahead or behind, and leads or follows. Kafka's workers may have written the session key, and would not move.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stray_worker_does_not_move_the_workers_of_a_shared_config_topic() {
+    let case = async |offset: i64, leads: bool| {
+        let (platform, name) = (Platform::without_worker().await, format!("stray{offset}{leads}"));
+        let mut config = member_config(&platform);
+        config.properties.insert("worker.sync.timeout.ms".to_owned(), "500".to_owned());
+        let mut worker = join(config.clone()).await;
+        put_probe(&worker, &name, 2).await;
+        join(member_config(&platform)).await.shutdown().await;
+        let stranger = if leads {
+            worker.shutdown().await;
+            let stranger = Stranger::join(&platform, offset).await;
+            worker = Worker::start(config).await.unwrap();
+            stranger
+        } else {
+            Stranger::join(&platform, offset).await
+        };
+        eventually("the worker says why", || async {
+            let shown = format!("{name}: {:?}", worker.herder().cluster_id());
+            if shown.contains("config.storage.topic") { Ok(()) } else { Err(shown) }
+        })
+        .await;
+        stranger.cancel();
+        until_shared(&[&worker], &name, 2).await;
+        let group = platform.client().admin().describe_group("connect-cluster").await.unwrap();
+        assert!(group.members.iter().any(|member| member.member_id.starts_with("vltava-")));
         worker.shutdown().await;
     };
     tokio::join!(case(1000, true), case(1000, false), case(-1, true), case(-1, false));
