@@ -130,7 +130,8 @@ impl Herder {
                 source.alter_offsets(&config, &offsets).map_err(refused)?;
                 let store = source_offsets::store(&started.shared, name, &stored).await?;
                 self.check_still_stopped(name, &started).await?;
-                Ok(source_offsets::alter(&started.shared, &store, name, offsets).await?)
+                let altering = source_offsets::alter(&started.shared, &store, name, offsets);
+                started.write_for_request(async { Ok(altering.await?) }).await
             }
             Some((_, AnyConnector::Sink(sink))) => {
                 let offsets = offsets.iter().map(sink_offset).collect::<Result<Vec<_>, _>>()?;

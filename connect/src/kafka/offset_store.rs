@@ -96,6 +96,23 @@ impl OffsetStore {
         Ok(OffsetStore { fallback: Some(Arc::new(Mirror::start(self.clone(), connector))), ..own })
     }
 
+    /// Whether a topic that exists holds an offset of a connector.
+    pub(crate) async fn topic_has_offsets(
+        (client, producer): (&Client, &Producer),
+        connector: &str,
+        topic: &str,
+    ) -> Result<bool, StoreError> {
+        let offsets: Arc<Mutex<BTreeMap<String, Offsets>>> = Arc::default();
+        TopicLog::read_once(
+            client,
+            producer,
+            topic,
+            reader(Arc::clone(&offsets), Counter::default()),
+        )
+        .await?;
+        Ok(offsets.lock().get(connector).is_some_and(|offsets| !offsets.is_empty()))
+    }
+
     /// Waits until everything that was written before has been read, and so for the end of transactions that are open in the topic.
     ///
     /// # Errors

@@ -42,10 +42,22 @@ impl TopicSpec {
         let results = admin.create_topics(vec![new]).await?;
         match results.into_iter().next() {
             Some((_, Err(error))) if error.code != ErrorCode::TOPIC_ALREADY_EXISTS => {
+                // Kafka's brokers refuse a user who may only write to the topic, also when it exists.
+                if !error.code.is_retriable() && self.exists(admin).await? {
+                    return Ok(false);
+                }
                 Err(StoreError::Create { topic: self.name.clone(), error })
             }
             Some((_, Err(_))) => Ok(false),
             _ => Ok(true),
+        }
+    }
+
+    async fn exists(&self, admin: &Admin) -> Result<bool, StoreError> {
+        match admin.describe_topics(std::slice::from_ref(&self.name)).await {
+            Ok(described) => Ok(described.iter().any(|topic| topic.error.is_none())),
+            Err(error) if error.is_retriable() => Err(error.into()),
+            Err(_) => Ok(false),
         }
     }
 

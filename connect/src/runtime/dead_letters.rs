@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use client::{Delivery, ProduceError, Producer};
+use client::{Client, Delivery, ProduceError, Producer};
 use parking_lot::Mutex;
 use protocol::Str;
 
@@ -10,6 +10,7 @@ use super::letter::{Header, Letter, Summary, context_headers};
 use super::source_letter;
 use super::tolerance::Incident;
 use crate::api::{ConnectError, SourceRecord};
+use crate::kafka::TopicSpec;
 use connect_group::TaskId;
 
 /// Dead letters that may wait to be acknowledged; the next one waits for them.
@@ -20,6 +21,8 @@ const MAX_PENDING: usize = 1000;
 pub struct DeadLetters {
     producer: Producer,
     topic: Str,
+    /// How the topic is created, until it is known to exist.
+    to_create: Mutex<Option<(Client, TopicSpec)>>,
     context_headers: bool,
     pending: Mutex<VecDeque<Pending>>,
     /// One flush at a time.
@@ -42,11 +45,27 @@ impl DeadLetters {
         DeadLetters {
             producer,
             topic,
+            to_create: Mutex::new(None),
             context_headers,
             pending,
             flushing: tokio::sync::Mutex::default(),
             refusal: Mutex::new(None),
         }
+    }
+
+    /// The same, with a topic that is created before the first letter at the latest.
+    pub(super) fn creating(self, client: &Client, spec: TopicSpec) -> DeadLetters {
+        DeadLetters { to_create: Mutex::new(Some((client.clone(), spec))), ..self }
+    }
+
+    /// Creates the topic, unless it is known to exist.
+    pub(super) async fn create_topic(&self) -> Result<(), ConnectError> {
+        let Some((client, spec)) = self.to_create.lock().clone() else { return Ok(()) };
+        spec.create_when_possible(&client.admin())
+            .await
+            .map_err(|e| ConnectError::fatal(format!("cannot use the dead letter topic: {e}")))?;
+        *self.to_create.lock() = None;
+        Ok(())
     }
 
     /// Sends a record on; it is written when [`DeadLetters::flush`] says so. A record that the topic never takes, such as one
@@ -61,6 +80,7 @@ impl DeadLetters {
         error: &ConnectError,
     ) -> Result<(), ConnectError> {
         let concerned = concerned.into();
+        self.create_topic().await?;
         let context = context_headers(id, concerned, error);
         let Some((partition, offset, raw)) = concerned.consumed else {
             *self.refusal.lock() = Some(context);

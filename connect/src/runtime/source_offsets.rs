@@ -39,10 +39,10 @@ pub(crate) fn own_topic<'a>(
 /// [`OffsetStore::refresh`].
 ///
 /// Earlier releases ignored the key. So without exactly-once sources the worker's topic, which has a copy of each offset, also
-/// stands in for a topic that can never be used.
+/// stands in for a topic that cannot be used, unless that holds offsets of the connector: they would count again after its repair.
 ///
 /// # Errors
-/// When that topic cannot be created.
+/// When that topic cannot be used.
 pub async fn store(
     shared: &Shared,
     connector: &str,
@@ -51,10 +51,16 @@ pub async fn store(
     let Ok(Some(topic)) = own_topic(&shared.settings, config) else {
         return Ok(shared.offsets.clone());
     };
-    match shared.offsets.with_topic((&shared.client, &shared.producer), connector, topic).await {
+    let clients = (&shared.client, &shared.producer);
+    match shared.offsets.with_topic(clients, connector, topic).await {
         Err(error @ (StoreError::Create { .. } | StoreError::NotCompacted { .. }))
             if !error.is_retriable() && !shared.settings.tasks.exactly_once =>
         {
+            if matches!(error, StoreError::NotCompacted { .. })
+                && OffsetStore::topic_has_offsets(clients, connector, topic).await?
+            {
+                return Err(error);
+            }
             tracing::warn!(connector, %error, "the connector's offsets are kept in the worker's topic");
             Ok(shared.offsets.clone())
         }

@@ -22,6 +22,7 @@ pub mod sink;
 pub mod source;
 mod source_task;
 pub mod text;
+mod writers;
 
 pub use sink::FileStreamSinkConnector;
 pub use source::{FileStreamSourceConnector, FinishedFileSourceConnector};

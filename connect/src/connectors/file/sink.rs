@@ -6,12 +6,14 @@
 //! ([`super::format`]); its default writes the value alone, as Kafka does.
 
 use std::path::Path;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::future::BoxFuture;
 
 use super::format::LineFormat;
 use super::journal::{JournalError, JournaledFile};
+use super::writers::Writer;
 use super::{FILE, check_file, named};
 use crate::api::{
     ConnectError, Connector, OpenedPartition, SinkConnector, SinkOffsets, SinkRecord, SinkTask,
@@ -79,6 +81,7 @@ impl SinkConnector for FileStreamSinkConnector {
 #[derive(Debug, Default)]
 struct FileStreamSinkTask {
     file: Option<JournaledFile>,
+    writer: Option<Arc<Writer>>,
     format: LineFormat,
     /// The next offset of every partition after what was put.
     next: SinkOffsets,
@@ -116,11 +119,19 @@ fn open_when_free(path: &Path) -> Result<JournaledFile, JournalError> {
     }
 }
 
-/// A worker that is paused keeps its lock until it goes on or ends.
-fn not_opened(error: JournalError) -> ConnectError {
-    match error {
-        JournalError::Locked { .. } => ConnectError::retriable(error.to_string()),
-        _ => ConnectError::fatal(error.to_string()),
+/// Another process, or an earlier task of this connector, will release the file; another connector will not. Blocks.
+fn open_for(
+    connector: Arc<str>,
+    path: &Path,
+) -> Result<(JournaledFile, Arc<Writer>), ConnectError> {
+    let opened = open_when_free(path);
+    let writer = Writer::new(connector, path);
+    match opened {
+        Ok(file) => Ok((file, writer.register())),
+        Err(error @ JournalError::Locked { .. }) if !writer.has_rival() => {
+            Err(ConnectError::retriable(error.to_string()))
+        }
+        Err(error) => Err(ConnectError::fatal(error.to_string())),
     }
 }
 
@@ -138,9 +149,10 @@ impl SinkTask for FileStreamSinkTask {
             let format = parsed.text(LINE_FORMAT).unwrap_or(LineFormat::KAFKAS);
             self.format = LineFormat::parse(format).map_err(ConnectError::Fatal)?;
             let path = context.connector.file(parsed.text(FILE).unwrap_or_default());
-            let opened = tokio::task::spawn_blocking(move || open_when_free(&path)).await;
-            let opened = opened.map_err(|e| ConnectError::fatal(e.to_string()))?;
-            self.file = Some(opened.map_err(not_opened)?);
+            let name = Arc::clone(&context.connector.name);
+            let opened = tokio::task::spawn_blocking(move || open_for(name, &path)).await;
+            let (file, writer) = opened.map_err(|e| ConnectError::fatal(e.to_string()))??;
+            (self.file, self.writer) = (Some(file), Some(writer));
             Ok(())
         })
     }
@@ -210,6 +222,7 @@ impl SinkTask for FileStreamSinkTask {
 
     fn stop(&mut self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
+            let _writer = self.writer.take();
             let Some(file) = self.file.take() else { return };
             match tokio::task::spawn_blocking(move || file.close()).await {
                 Ok(Ok(())) => {}
@@ -222,8 +235,6 @@ impl SinkTask for FileStreamSinkTask {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use super::*;
     use crate::api::{
         ConnectRecord, ConnectorContext, ErrantRecordReporter, RawRecord, SchemaAndValue, Value,
@@ -243,11 +254,15 @@ mod tests {
     }
 
     #[test]
-    fn a_task_whose_file_is_locked_starts_again() {
+    fn a_task_whose_file_is_locked_starts_again_unless_another_connector_writes_it() {
         let dir = tempfile::tempdir().unwrap();
-        let _holder = JournaledFile::open(&dir.path().join("out.txt")).unwrap();
-        let error = JournaledFile::open(&dir.path().join("out.txt")).unwrap_err();
-        assert!(matches!(not_opened(error), ConnectError::Retriable(_)));
+        let open = |connector: &str| open_for(connector.into(), &dir.path().join("out.txt"));
+        let (_locked, writer) = open("a").unwrap();
+        assert!(matches!(open("a"), Err(ConnectError::Retriable(_))));
+        assert!(matches!(open("b"), Err(ConnectError::Fatal(_))));
+        // As if another process held the lock.
+        drop(writer);
+        assert!(matches!(open("b"), Err(ConnectError::Retriable(_))));
     }
 
     async fn start(dir: &Path, format: &str) -> Result<Box<dyn SinkTask>, ConnectError> {

@@ -37,6 +37,17 @@ impl Lease {
         }
     }
 
+    /// Waits until the lease does not hold.
+    pub(crate) async fn run_out(&self) {
+        let Lease::Until(end) = self else { return std::future::pending().await };
+        let mut changes = end.subscribe();
+        loop {
+            let end = *changes.borrow_and_update();
+            let Some(end) = end.filter(|end| Instant::now() < *end) else { return };
+            let _ = tokio::time::timeout_at(end.into(), changes.changed()).await;
+        }
+    }
+
     /// Waits until the lease holds or is revoked, and returns whether it holds.
     pub(crate) async fn is_extended(&self) -> bool {
         let Lease::Until(end) = self else { return true };

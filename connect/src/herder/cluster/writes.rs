@@ -8,7 +8,7 @@ use serde_json::json;
 use tokio::sync::{MutexGuard, oneshot};
 use tokio::time::{Instant, timeout_at};
 
-use super::{Forward, Leader, REBALANCE_WAIT, Request, connector_path, rebalancing};
+use super::{Forward, Leader, Lease, REBALANCE_WAIT, Request, connector_path, rebalancing};
 use crate::config::Config;
 use crate::herder::config_record::ConfigRecord;
 use crate::herder::executor::Message;
@@ -78,10 +78,21 @@ impl Started {
         if self.shared.settings.group().fences_leaders {
             within_timeout(self.write_in_transaction(records)).await?;
         } else {
-            within_timeout(async { self.leaders_log.write(records).await.map_err(not_written) })
-                .await?;
+            self.write_for_request(async {
+                self.leaders_log.write(records).await.map_err(not_written)
+            })
+            .await?;
         }
         self.wait_until_handled().await
+    }
+
+    /// Gives `writing` up at the request's time limit, or when the lease runs out: another worker may lead before it is extended.
+    pub(crate) async fn write_for_request(
+        &self,
+        writing: impl Future<Output = Result<(), HerderError>>,
+    ) -> Result<(), HerderError> {
+        let lease = self.role.borrow().lease.clone();
+        within_timeout(within_lease(&lease, writing)).await
     }
 
     /// Writes keys and values to the config topic and returns when they are read back.
@@ -141,12 +152,25 @@ impl Started {
     }
 }
 
-fn not_written(error: StoreError) -> HerderError {
+async fn within_lease(
+    lease: &Lease,
+    writing: impl Future<Output = Result<(), HerderError>>,
+) -> Result<(), HerderError> {
+    tokio::select! {
+        biased;
+        () = lease.run_out() => Err(no_longer_leader()),
+        written = writing => written,
+    }
+}
+
+fn no_longer_leader() -> HerderError {
     let why = "This worker has ceased to be the leader; the request may have taken effect";
+    HerderError::Timeout(why.to_owned())
+}
+
+fn not_written(error: StoreError) -> HerderError {
     match error {
-        StoreError::Produce { source: ProduceError::Closed, .. } => {
-            HerderError::Timeout(why.to_owned())
-        }
+        StoreError::Produce { source: ProduceError::Closed, .. } => no_longer_leader(),
         other => other.into(),
     }
 }
@@ -155,7 +179,26 @@ fn not_written(error: StoreError) -> HerderError {
 async fn within_timeout(
     writing: impl Future<Output = Result<(), HerderError>>,
 ) -> Result<(), HerderError> {
-    let why = "Request timed out: the config topic could not be written; the request may still take effect";
+    let why = "Request timed out: a topic could not be written; the request may still take effect";
     let written = tokio::time::timeout(REQUEST_TIMEOUT, writing).await;
     written.unwrap_or_else(|_| Err(HerderError::Timeout(why.to_owned())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn the_write_of_a_request_ends_when_the_lease_runs_out() {
+        let now = std::time::Instant::now();
+        let lease = Lease::until(now + Duration::from_secs(3600));
+        within_lease(&lease, async { Ok(()) }).await.unwrap();
+        let cut_off = async {
+            lease.set_end(Some(now + Duration::from_millis(10)));
+            std::future::pending().await
+        };
+        let error = within_lease(&lease, cut_off).await.unwrap_err();
+        assert!(error.to_string().contains("may have taken effect"), "{error}");
+        assert!(!lease.is_revoked());
+    }
 }

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use client::{Client, ProduceError, Producer, ProducerConfig, ProducerRecord, RecordMetadata};
 use parking_lot::Mutex;
+use tokio_util::sync::CancellationToken;
 
 /// How often a write that waits looks at the lease. A lease runs out well before the group expels its worker.
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
@@ -30,7 +31,8 @@ pub(crate) struct LeasedProducer {
     client: Client,
     config: ProducerConfig,
     permit: Arc<dyn Fn() -> Permit + Send + Sync>,
-    current: Arc<Mutex<Option<Producer>>>,
+    /// The token ends all attempts that use this producer.
+    current: Arc<Mutex<Option<(Producer, CancellationToken)>>>,
 }
 
 impl std::fmt::Debug for LeasedProducer {
@@ -50,7 +52,8 @@ impl LeasedProducer {
         LeasedProducer { client, config, permit, current: Arc::default() }
     }
 
-    /// Records are sent again if the lease is extended after it has run out, so they may be in the topic twice.
+    /// Records are sent again if the lease is extended after it has run out, so they may be in the topic twice. They are not sent
+    /// again once the caller has stopped waiting.
     pub(super) async fn produce(
         &self,
         records: Vec<ProducerRecord>,
@@ -72,14 +75,14 @@ impl LeasedProducer {
         }
     }
 
-    /// `None` if the lease ran out first. The producer then ends, once every write has dropped its clone.
+    /// `None` if the lease ran out first. All attempts of the producer then end, so that it sends no old copy of a record.
     async fn attempt(
         self,
         records: Vec<ProducerRecord>,
         permit: Permit,
     ) -> Option<Result<Vec<RecordMetadata>, ProduceError>> {
-        let new = || Producer::new(&self.client, self.config.clone());
-        let producer = self.current.lock().get_or_insert_with(new).clone();
+        let new = || (Producer::new(&self.client, self.config.clone()), CancellationToken::new());
+        let (producer, given_up) = self.current.lock().get_or_insert_with(new).clone();
         let run_out = async {
             while permit() == Permission::Granted {
                 tokio::time::sleep(CHECK_INTERVAL).await;
@@ -87,8 +90,11 @@ impl LeasedProducer {
         };
         tokio::select! {
             biased;
+            () = given_up.cancelled() => None,
             () = run_out => {
-                *self.current.lock() = None;
+                let mut current = self.current.lock();
+                given_up.cancel();
+                current.take_if(|(_, given_up)| given_up.is_cancelled());
                 None
             }
             outcome = produce(&producer, records) => Some(outcome),
@@ -110,4 +116,27 @@ pub(super) async fn produce(
         written.push(delivery.await?);
     }
     Ok(written)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn an_attempt_that_sees_the_lease_run_out_ends_the_others() {
+        let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = silent.local_addr().unwrap().to_string();
+        let client = Client::new(client::ClientConfig::new(&address));
+        let sees = |permission: Permission| -> Permit { Arc::new(move || permission) };
+        let leased = LeasedProducer::new(&client, ProducerConfig::default(), move || {
+            sees(Permission::Granted)
+        });
+        let attempt = |permission| {
+            leased.clone().attempt(vec![ProducerRecord::new("t", "v")], sees(permission))
+        };
+        let (first, second) =
+            tokio::join!(attempt(Permission::Granted), attempt(Permission::Suspended));
+        assert!(first.is_none() && second.is_none());
+        assert!(leased.current.lock().is_none());
+    }
 }

@@ -68,6 +68,16 @@ impl TopicLog {
         Ok(TopicLog(Backing::Topic(Topic::open(client, producer, spec, reader).await?)))
     }
 
+    /// Reads a topic that exists to its end, whatever its cleanup policy.
+    pub(crate) async fn read_once(
+        client: &Client,
+        producer: &Producer,
+        topic: &str,
+        reader: Reader,
+    ) -> Result<(), StoreError> {
+        Topic::open_existing(client, producer, topic, reader).await?.read_to_end().await
+    }
+
     /// A log without a topic. `reader` gets each record once `save` has returned for it.
     pub(crate) fn local(name: &'static str, reader: Reader, save: Option<Save>) -> TopicLog {
         TopicLog(Backing::Local(LocalLog::new(name, reader, save)))

@@ -53,10 +53,19 @@ impl Topic {
         if !spec.create(&client.admin()).await? {
             check_compacted(client, &spec.name).await?;
         }
-        let partitions = partitions(client, &spec.name).await?;
+        Topic::open_existing(client, producer, &spec.name, reader).await
+    }
+
+    pub(super) async fn open_existing(
+        client: &Client,
+        producer: &Producer,
+        name: &str,
+        reader: Reader,
+    ) -> Result<Topic, StoreError> {
+        let partitions = partitions(client, name).await?;
         let start: Positions = partitions.iter().map(|partition| (*partition, 0)).collect();
         let (sender, positions) = watch::channel(start);
-        let topic = Str::copy(&spec.name);
+        let topic = Str::copy(name);
         let config = ConsumerConfig {
             group_id: None,
             auto_offset_reset: AutoOffsetReset::Earliest,

@@ -67,8 +67,8 @@ impl Setup<'_> {
         Arc::new(ErrorHandler { id: self.start.id.clone(), policy, dead_letters })
     }
 
-    /// The dead-letter topic, created if it is not there.
-    pub(super) async fn dead_letters(&self) -> Result<Option<DeadLetters>, ConnectError> {
+    /// The dead-letter topic, which may not exist yet.
+    pub(super) fn dead_letters(&self) -> Result<Option<DeadLetters>, ConnectError> {
         let topic = self.parsed.text(DLQ_TOPIC).unwrap_or_default();
         if topic.is_empty() {
             return Ok(None);
@@ -80,9 +80,6 @@ impl Setup<'_> {
             replication_factor: replicas.unwrap_or(-1),
             configs: Default::default(),
         };
-        spec.create_when_possible(&self.shared.client.admin())
-            .await
-            .map_err(|e| ConnectError::fatal(format!("cannot use the dead letter topic: {e}")))?;
         let config = self.producer_config()?;
         // This buffer is outside of the budget, so it is as small as it can be. A source waits for the letters of each poll.
         let config = ProducerConfig {
@@ -91,6 +88,7 @@ impl Setup<'_> {
             ..config
         };
         let producer = Producer::new(&self.shared.client, config);
-        Ok(Some(DeadLetters::new(producer, topic, self.parsed.is_true(DLQ_CONTEXT_HEADERS))))
+        let letters = DeadLetters::new(producer, topic, self.parsed.is_true(DLQ_CONTEXT_HEADERS));
+        Ok(Some(letters.creating(&self.shared.client, spec)))
     }
 }

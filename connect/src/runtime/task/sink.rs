@@ -18,10 +18,15 @@ impl Setup<'_> {
         let (chain, (converters, classes)) = (self.chain()?, self.converters(sink.task_class())?);
         let pattern = subscription::pattern(&self.parsed)
             .map_err(|problem| ConnectError::Fatal(problem.message))?;
-        let Some(letters) = self.start.stop.run_until_cancelled(self.dead_letters()).await else {
-            return Ok(());
-        };
-        let errors = self.error_handler(ErrorPolicy::new(&self.parsed), letters?);
+        let letters = self.dead_letters()?;
+        if let Some(letters) = &letters {
+            let Some(created) = self.start.stop.run_until_cancelled(letters.create_topic()).await
+            else {
+                return Ok(());
+            };
+            created?;
+        }
+        let errors = self.error_handler(ErrorPolicy::new(&self.parsed), letters);
         let mut consumer = overrides::consumer(&settings.properties, self.connector_config())
             .map_err(ConfigProblem::first)?;
         consumer.group_id = Some(group_id(&self.start.id.connector));

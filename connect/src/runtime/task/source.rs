@@ -70,7 +70,8 @@ impl Setup<'_> {
     ) -> Result<Option<Polling>, ConnectError> {
         let Shared { client, settings, .. } = self.shared;
         let (chain, (converters, classes)) = (self.chain()?, self.converters(source.task_class())?);
-        let Some(errors) = self.start.stop.run_until_cancelled(self.errors()).await else {
+        let Some(errors) = self.start.stop.run_until_cancelled(self.errors()).await.transpose()?
+        else {
             return Ok(None);
         };
         let Some(offsets) =
@@ -105,18 +106,18 @@ impl Setup<'_> {
         }))
     }
 
-    /// A dead letter topic that cannot be created does not make a source fail: earlier releases, like Kafka, ignored these keys of
-    /// sources, so a stored one may have any values. The records that it skips are logged instead.
-    async fn errors(&self) -> Arc<ErrorHandler> {
-        let mut policy = ErrorPolicy::new(&self.parsed);
-        let letters = if policy.tolerate { self.dead_letters().await } else { Ok(None) };
-        let letters = letters.unwrap_or_else(|error| {
+    /// A dead letter topic that cannot be created makes a source fail only at its first letter: earlier releases, like Kafka, ignored
+    /// these keys of sources, so a stored one may have any values.
+    async fn errors(&self) -> Result<Arc<ErrorHandler>, ConnectError> {
+        let policy = ErrorPolicy::new(&self.parsed);
+        let letters = if policy.tolerate { self.dead_letters()? } else { None };
+        if let Some(letters) = &letters
+            && let Err(error) = letters.create_topic().await
+        {
             let error = Hidden::of_task().in_error(error);
-            tracing::error!(task = %self.start.id, %error, "records that cannot be handled are only logged");
-            policy.log = true;
-            None
-        });
-        self.error_handler(policy, letters)
+            tracing::warn!(task = %self.start.id, %error, "trying again at the first dead letter");
+        }
+        Ok(self.error_handler(policy, letters))
     }
 
     async fn offsets(&self) -> Result<OffsetStore, ConnectError> {

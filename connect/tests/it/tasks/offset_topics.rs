@@ -130,3 +130,21 @@ async fn an_offset_topic_is_neither_one_of_the_workers_others_nor_the_value_of_a
     }
     platform.stop_worker().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_workers_topic_stands_in_for_one_that_is_not_compacted_only_if_that_has_no_offsets() {
+    let mut platform = super::start(&[]).await;
+    let client = platform.client();
+    client.admin().create_topics(vec![client::NewTopic::new("own")]).await.unwrap();
+    let offset = ProducerRecord::new("own", json!({ "next": 5 }).to_string())
+        .with_key(json!(["a", { "task": 0 }]).to_string());
+    let producer = client::Producer::new(&client, ProducerConfig::default());
+    producer.send(offset).await.unwrap().await.unwrap();
+    for (name, state, status) in [("a", "FAILED", 500), ("b", "RUNNING", 200)] {
+        let config = json!({ "connector.class": "Numbers", "topic": "t", "count": "10", "offsets.storage.topic": "own" });
+        platform.create(name, config).await;
+        platform.until_state(name, Some(0), state).await;
+        assert_eq!(platform.get(&format!("/connectors/{name}/offsets")).await.0, status);
+    }
+    platform.stop_worker().await;
+}
