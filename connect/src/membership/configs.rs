@@ -1,13 +1,14 @@
 //! Reports to the member which connectors and tasks the config topic has, and keeps a session key there.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use client::{OffsetSpec, TopicPartition};
-use connect_group::{Job, Work};
+use client::{JoinedMember, OffsetSpec, TopicPartition};
+use connect_group::{Job, Work, WorkerState};
 use protocol::Str;
 use tokio::sync::watch;
 
-use super::{Admission, Shared};
+use super::{Admission, Names, Shared};
 use crate::herder::HerderError;
 
 /// How long to wait before the config topic is read again after an error.
@@ -34,15 +35,19 @@ impl Shared {
 
     /// The leader assigns by the latest configurations, and other workers need a key as soon as they have joined. If that takes
     /// too long, it assigns by what it knows, and the group rebalances again later.
-    pub(super) async fn prepare_to_assign(&self) {
+    pub(super) async fn prepare_to_assign(&self, peers: &[&JoinedMember]) {
         let limit =
             Duration::from_millis(self.worker.shared.settings.group().sync_timeout_ms.into());
         let prepared = async {
             self.worker.fence_last_leader().await?;
-            if self.has_peers() {
+            self.read_configs().await?;
+            let needs_key = peers.iter().any(|peer| self.shares_config_topic(peer));
+            self.needs_session_key.store(needs_key, Ordering::Relaxed);
+            if needs_key {
                 self.worker.renew_session_key().await?;
+                self.read_configs().await?;
             }
-            self.read_configs().await
+            Ok::<_, HerderError>(())
         };
         if !matches!(tokio::time::timeout(limit, prepared).await, Ok(Ok(()))) {
             tracing::warn!(
@@ -54,15 +59,23 @@ impl Shared {
     pub(super) async fn rotate_session_keys(&self) {
         loop {
             tokio::time::sleep(KEY_CHECK_INTERVAL).await;
-            let is_due = self.has_peers() && self.worker.role.borrow().leads();
+            let is_due =
+                self.needs_session_key.load(Ordering::Relaxed) && self.worker.role.borrow().leads();
             if is_due && let Err(error) = self.worker.renew_session_key().await {
                 tracing::warn!(%error, "cannot write a new session key");
             }
         }
     }
 
-    fn has_peers(&self) -> bool {
-        self.workers.lock().len() > 1
+    /// Whether another member has this config topic. Of Kafka's workers only the offset shows that. No key is written for one that
+    /// has another topic: the key would keep this worker from moving to a group of its own.
+    fn shares_config_topic(&self, peer: &JoinedMember) -> bool {
+        let instance = peer.instance_id.as_deref();
+        if Names::is_ours(instance) {
+            return !self.names.is_this(instance);
+        }
+        let state = WorkerState::decode(&peer.metadata);
+        state.is_ok_and(|state| state.config_offset == self.config_offset())
     }
 
     async fn catch_up(&self) -> Result<(), HerderError> {

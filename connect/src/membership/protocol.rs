@@ -33,7 +33,7 @@ impl Shared {
         let refused = addresses::take_unreachable(&self.names, &mut peers);
         let leader = peers.iter().find(|peer| self.names.is_this(peer.instance_id.as_deref()));
         let leader = leader.ok_or("the leader is not among the members")?;
-        self.prepare_to_assign().await;
+        self.prepare_to_assign(&peers).await;
         self.compare_offsets_of(&peers);
         let states = peers.iter().map(|peer| (&*peer.member_id, &*peer.metadata));
         let assigned =

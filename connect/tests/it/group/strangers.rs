@@ -95,18 +95,22 @@ impl GroupProtocol for Stranger {
     }
 }
 
-/// The stranger leads, and is ahead or behind. The config topic has no session key.
+/// The stranger is ahead or behind, and leads or follows. The config topic has no session key.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_worker_leaves_the_group_to_kafkas_workers_with_another_config_topic() {
-    let case = async |offset: i64| {
-        let (platform, name) = (Platform::without_worker().await, format!("beside{offset}"));
+    let case = async |offset: i64, leads: bool| {
+        let (platform, name) = (Platform::without_worker().await, format!("beside{offset}{leads}"));
         let mut config = member_config(&platform);
         config.properties.insert("worker.sync.timeout.ms".to_owned(), "1000".to_owned());
-        let worker = join(config.clone()).await;
+        let mut worker = join(config.clone()).await;
         put_probe(&worker, &name, 2).await;
-        worker.shutdown().await;
-        Stranger::join(&platform, offset).await;
-        let worker = Worker::start(config).await.unwrap();
+        if leads {
+            worker.shutdown().await;
+            Stranger::join(&platform, offset).await;
+            worker = Worker::start(config).await.unwrap();
+        } else {
+            Stranger::join(&platform, offset).await;
+        }
         let admin = platform.client().admin();
         eventually("the worker moves", || async {
             let own = admin.describe_group("connect-cluster-connect-configs").await;
@@ -117,7 +121,7 @@ async fn a_worker_leaves_the_group_to_kafkas_workers_with_another_config_topic()
         until_shared(&[&worker], &name, 2).await;
         worker.shutdown().await;
     };
-    tokio::join!(case(1000), case(-1));
+    tokio::join!(case(1000, true), case(1000, false), case(-1, true), case(-1, false));
 }
 
 /// The stranger is ahead or behind, and leads or follows. Kafka's workers may have written the session key, and would not move.
