@@ -1,6 +1,5 @@
 //! Reports to the member which connectors and tasks the config topic has, and keeps a session key there.
 
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use client::{JoinedMember, OffsetSpec, TopicPartition};
@@ -41,9 +40,7 @@ impl Shared {
         let prepared = async {
             self.worker.fence_last_leader().await?;
             self.read_configs().await?;
-            let needs_key = peers.iter().any(|peer| self.shares_config_topic(peer));
-            self.needs_session_key.store(needs_key, Ordering::Relaxed);
-            if needs_key {
+            if peers.iter().any(|peer| self.shares_config_topic(peer)) {
                 self.worker.renew_session_key().await?;
                 self.read_configs().await?;
             }
@@ -56,11 +53,15 @@ impl Shared {
         }
     }
 
+    /// Also writes the first key, if the other workers were behind when they joined. They have this config topic if the generation
+    /// lasts: one with another topic keeps the group rebalancing, or leaves it.
     pub(super) async fn rotate_session_keys(&self) {
+        let generation = || self.member.lock().generation();
         loop {
+            let before = generation();
             tokio::time::sleep(KEY_CHECK_INTERVAL).await;
-            let is_due =
-                self.needs_session_key.load(Ordering::Relaxed) && self.worker.role.borrow().leads();
+            let has_peers = generation() == before && self.workers.lock().len() > 1;
+            let is_due = has_peers && self.worker.role.borrow().leads();
             if is_due && let Err(error) = self.worker.renew_session_key().await {
                 tracing::warn!(%error, "cannot write a new session key");
             }

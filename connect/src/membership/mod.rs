@@ -10,7 +10,6 @@ mod shares;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use client::{GroupConfig, GroupMember};
@@ -58,8 +57,6 @@ struct Shared {
     configs: tokio::sync::Mutex<Work>,
     mismatch: Mutex<mismatch::Mismatch>,
     configs_wanted: Notify,
-    /// Another worker with this config topic was in the last generation that this one has led.
-    needs_session_key: AtomicBool,
 }
 
 impl Shared {
@@ -144,7 +141,6 @@ impl Membership {
             configs: tokio::sync::Mutex::default(),
             mismatch: Mutex::default(),
             configs_wanted: Notify::new(),
-            needs_session_key: AtomicBool::new(false),
         });
         let client = GroupMember::start(&worker.shared.client, config, Arc::clone(&shared) as _);
         Ok(Membership { shared, client })
