@@ -2,9 +2,8 @@
 
 use super::error::SessionError;
 use super::workshop::Workshop;
-use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::thread::JoinHandle;
-use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
 pub(super) type Outcomes<T> = Sender<Result<T, SessionError>>;
@@ -36,12 +35,12 @@ impl<T: Send + 'static> Background<T> {
         Ok(Background { stop, thread: Some(thread.map_err(SessionError::Thread)?), outcomes })
     }
 
-    /// The next outcome, if one comes in time. It is an error if the thread has ended without one.
-    pub(super) fn next(&self, wait: Duration) -> Result<Option<T>, SessionError> {
-        match self.outcomes.recv_timeout(wait) {
+    /// The next outcome, if one has come. It is an error if the thread has ended without one.
+    pub(super) fn next(&self) -> Result<Option<T>, SessionError> {
+        match self.outcomes.try_recv() {
             Ok(outcome) => outcome.map(Some),
-            Err(RecvTimeoutError::Timeout) => Ok(None),
-            Err(RecvTimeoutError::Disconnected) => {
+            Err(TryRecvError::Empty) => Ok(None),
+            Err(TryRecvError::Disconnected) => {
                 Err(SessionError::Thread(std::io::Error::other("it has ended; see the log")))
             }
         }

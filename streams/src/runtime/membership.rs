@@ -15,7 +15,7 @@ use protocol::{ErrorCode, Str, Uuid};
 const MAX_POLL_RECORDS: usize = 500;
 /// In a classic group, a static member keeps its partitions this long while it restarts.
 const SESSION_TIMEOUT_MS: u32 = 10_000;
-/// Longest restoration in a classic group: the loop does not poll meanwhile.
+/// The loop does not poll while it writes a lost changelog again, or waits for a schema registry.
 const MAX_POLL_INTERVAL_MS: u32 = 3_600_000;
 const STANDBY_REPLICAS: &str = "streams.num.standby.replicas";
 

@@ -1,6 +1,6 @@
 //! Opens the tasks for assigned partitions: has their states restored and repaired, and starts them.
 //!
-//! In a streams group the other tasks go on meanwhile, and each new one starts when it is restored. In a classic group all start together.
+//! The loop polls meanwhile, so the other tasks go on and the group does not wait for this worker. Each new task starts when it is restored.
 
 use super::assignment::Inputs;
 use super::background::Background;
@@ -13,10 +13,7 @@ use super::thread::StreamThread;
 use super::workshop::Workshop;
 use crate::task::{Restoring, TaskParts, store_specs};
 use crate::topology::TaskId;
-use std::time::{Duration, Instant};
-
-/// How soon a worker that waits for restored tasks notices that it is to stop.
-const STOP_CHECK: Duration = Duration::from_millis(50);
+use std::time::Instant;
 
 /// Tasks that are assigned and do not run yet. Their inputs are paused.
 #[derive(Debug, Default)]
@@ -29,6 +26,17 @@ impl Restoration {
     pub(super) fn stop(&mut self, board: &StatusBoard) {
         self.threads = None;
         std::mem::take(&mut self.tasks).into_keys().for_each(|id| board.remove_task(id));
+    }
+
+    fn take_restored(&self) -> Result<Vec<Restoring>, SessionError> {
+        let mut restored = Vec::new();
+        while let Some(threads) = &self.threads
+            && restored.len() < self.tasks.len()
+            && let Some(state) = threads.next()?
+        {
+            restored.push(state);
+        }
+        Ok(restored)
     }
 }
 
@@ -58,12 +66,12 @@ impl StreamThread {
         let restore = |workshop: &Workshop, restored: &_| workshop.restore(states, restored);
         let threads = Some(Background::start(workshop, "restore", restore)?);
         session.restoration = Restoration { tasks: wanted, threads };
-        if self.is_in_streams_group() { Ok(()) } else { self.start_restored(session) }
+        Ok(())
     }
 
     /// Starts the tasks that are restored. Whatever was polled must be in the queues.
     pub(super) fn start_restored(&self, session: &mut Session) -> Result<(), SessionError> {
-        let restored = self.take_restored(&session.restoration)?;
+        let restored = session.restoration.take_restored()?;
         if restored.is_empty() {
             return Ok(());
         }
@@ -95,21 +103,6 @@ impl StreamThread {
             self.show_running(session);
         }
         Ok(())
-    }
-
-    fn take_restored(&self, restoration: &Restoration) -> Result<Vec<Restoring>, SessionError> {
-        let (mut restored, waits) = (Vec::new(), !self.is_in_streams_group());
-        while let Some(threads) = &restoration.threads
-            && restored.len() < restoration.tasks.len()
-        {
-            match threads.next(if waits { STOP_CHECK } else { Duration::ZERO })? {
-                Some(state) => restored.push(state),
-                None if !waits => break,
-                None if self.workshop.stop.is_cancelled() => return Err(SessionError::Stopped),
-                None => {}
-            }
-        }
-        Ok(restored)
     }
 
     fn show_running(&self, session: &Session) {

@@ -50,7 +50,7 @@ impl Standbys {
 
     /// Fails if the database has, or a changelog was made anew. Other errors concern the standby tasks alone.
     pub(super) fn check(&self) -> Result<(), SessionError> {
-        self.thread.as_ref().map_or(Ok(()), |thread| thread.next(Duration::ZERO).map(drop))
+        self.thread.as_ref().map_or(Ok(()), |thread| thread.next().map(drop))
     }
 }
 

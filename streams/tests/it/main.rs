@@ -20,6 +20,7 @@ mod removed;
 mod repartition;
 mod replaced;
 mod reset;
+mod restoring;
 mod standby;
 mod streams_group;
 mod support;
