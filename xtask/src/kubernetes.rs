@@ -40,8 +40,14 @@ enum Set {
 }
 
 /// Tests under load, and those that only the long set has, by the modules that they are in.
-const SCENARIOS: [&str; 5] =
-    ["node_drain::", "scenarios::", "schema_registry::", "streams::", "three_brokers::"];
+const SCENARIOS: [&str; 6] = [
+    "event_time::",
+    "node_drain::",
+    "scenarios::",
+    "schema_registry::",
+    "streams::",
+    "three_brokers::",
+];
 
 /// The programs that the cluster and the tests on it need.
 pub(crate) fn needs() -> Vec<Need> {
