@@ -34,6 +34,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     }
     if args.wants(Stage::Faults) {
         packages::ensure(faults::NEEDS)?;
+        packages::ensure(super::faults::NEEDS)?;
     }
     if args.wants(Stage::Kubernetes) {
         packages::ensure(&crate::kubernetes::needs())?;

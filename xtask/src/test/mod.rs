@@ -48,7 +48,7 @@ pub(crate) enum Stage {
     Clients,
     /// Connect and the schema registry with real databases, serializers and Kafka's own classes
     Connect,
-    /// Three brokers killed, cut off and restarted under load, with a checker
+    /// Three brokers killed, cut off and restarted under load, with a checker; Streams workers too
     Faults,
     /// The operator and the examples on a three-node Kubernetes cluster
     Kubernetes,
