@@ -1,5 +1,6 @@
 //! JSON text of a [`crate::Value`].
 
+mod names;
 mod read;
 mod write;
 
@@ -20,4 +21,20 @@ pub(crate) enum JsonError {
     TooLong(usize),
     #[error("it is nested deeper than {MAX_DEPTH}")]
     TooDeep,
+}
+
+/// The position of the first quote, backslash or control character. It looks at eight bytes at a time.
+fn end_of_plain_text(bytes: &[u8]) -> Option<usize> {
+    const ONES: u64 = u64::MAX / 0xff;
+    let below = |word: u64, byte: u8| word.wrapping_sub(ONES * u64::from(byte)) & !word;
+    let equal = |word: u64, byte: u8| below(word ^ (ONES * u64::from(byte)), 1);
+    let (words, rest) = bytes.as_chunks::<8>();
+    for (number, word) in words.iter().enumerate() {
+        let word = u64::from_le_bytes(*word);
+        let found = (equal(word, b'"') | equal(word, b'\\') | below(word, b' ')) & (ONES << 7);
+        if found != 0 {
+            return Some(number * 8 + found.trailing_zeros() as usize / 8);
+        }
+    }
+    Some(words.len() * 8 + rest.iter().position(|b| matches!(b, b'"' | b'\\' | 0..b' '))?)
 }

@@ -1,6 +1,6 @@
 //! JSON text → value. An integer that no 64 bits hold keeps its digits.
 
-use super::MAX_DEPTH;
+use super::{MAX_DEPTH, end_of_plain_text, names};
 use crate::Value;
 use crate::value::{Map, integer};
 use bytes::Bytes;
@@ -22,22 +22,6 @@ pub(crate) fn read_shared(text: &Bytes) -> Result<Value, serde_json::Error> {
         // Its error says what is wrong, and where.
         None => serde_json::from_slice(text),
     }
-}
-
-/// The position of the first quote, backslash or control character. It looks at eight bytes at a time.
-fn end_of_plain_text(bytes: &[u8]) -> Option<usize> {
-    const ONES: u64 = u64::MAX / 0xff;
-    let below = |word: u64, byte: u8| word.wrapping_sub(ONES * u64::from(byte)) & !word;
-    let equal = |word: u64, byte: u8| below(word ^ (ONES * u64::from(byte)), 1);
-    let (words, rest) = bytes.as_chunks::<8>();
-    for (number, word) in words.iter().enumerate() {
-        let word = u64::from_le_bytes(*word);
-        let found = (equal(word, b'"') | equal(word, b'\\') | below(word, b' ')) & (ONES << 7);
-        if found != 0 {
-            return Some(number * 8 + found.trailing_zeros() as usize / 8);
-        }
-    }
-    Some(words.len() * 8 + rest.iter().position(|b| matches!(b, b'"' | b'\\' | 0..b' '))?)
 }
 
 /// A number's value; `text` is one as JSON's grammar has it. `None` for a decimal that is out of a double's range. `serde_json` reads
@@ -134,7 +118,7 @@ impl Reader<'_> {
             if self.next()? != b'"' {
                 return None;
             }
-            let key = self.string()?;
+            let key = self.name()?;
             if self.next()? != b':' {
                 return None;
             }
@@ -144,6 +128,20 @@ impl Reader<'_> {
                 return Some(Value::Map(Arc::new(map)));
             }
         }
+    }
+
+    /// [`Reader::string`] for the name of a field.
+    #[inline]
+    fn name(&mut self) -> Option<Str> {
+        let rest = self.text.get(self.at + 1..)?;
+        let (name, behind) = rest.split_at_checked(end_of_plain_text(rest)?)?;
+        if behind.first() == Some(&b'"')
+            && let Some(shared) = names::shared(name)
+        {
+            self.at += name.len() + 2;
+            return Some(shared);
+        }
+        self.string()
     }
 
     /// A text, from its opening quote on.

@@ -1,6 +1,6 @@
 //! Value → JSON text.
 
-use super::{JsonError, MAX_DEPTH};
+use super::{JsonError, MAX_DEPTH, end_of_plain_text};
 use crate::Value;
 use protocol::TextKind;
 
@@ -29,7 +29,7 @@ impl Writer {
             Value::Double(value) if value.is_finite() => self.scalar(value),
             Value::Double(value) => Err(JsonError::NotFinite(value.to_string())),
             Value::String(text) if text.kind() == TextKind::Number => self.raw(text.as_bytes()),
-            Value::String(text) => self.scalar(text.as_str()),
+            Value::String(text) => self.string(text),
             Value::Bytes(_) => Err(JsonError::Bytes),
             Value::List(_) | Value::Map(_) if depth >= MAX_DEPTH => Err(JsonError::TooDeep),
             Value::List(elements) => {
@@ -44,7 +44,7 @@ impl Writer {
                 self.out.push(b'{');
                 for (i, (key, value)) in map.iter().enumerate() {
                     self.comma(i);
-                    self.scalar(key.as_str())?;
+                    self.string(key)?;
                     self.out.push(b':');
                     self.value(value, depth + 1)?;
                 }
@@ -62,6 +62,15 @@ impl Writer {
     fn raw(&mut self, text: &[u8]) -> Result<(), JsonError> {
         self.out.extend_from_slice(text);
         self.bounded()
+    }
+
+    fn string(&mut self, text: &str) -> Result<(), JsonError> {
+        if end_of_plain_text(text.as_bytes()).is_some() {
+            return self.scalar(text);
+        }
+        self.out.push(b'"');
+        self.out.extend_from_slice(text.as_bytes());
+        self.raw(b"\"")
     }
 
     fn scalar<T: serde::Serialize + ?Sized>(&mut self, scalar: &T) -> Result<(), JsonError> {

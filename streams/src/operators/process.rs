@@ -16,7 +16,7 @@ impl Processor for FixedKey {
     fn process(&mut self, context: &mut Context<'_>, record: Record) -> Result<(), ProcessError> {
         let key = record.key.clone();
         self.0.process(context, record)?;
-        if context.out.iter().all(|forwarded| forwarded.record.key == key) {
+        if context.out.iter().flat_map(|out| &out.record).all(|record| record.key == key) {
             return Ok(());
         }
         Err(ProcessError::Record(

@@ -1,4 +1,4 @@
-//! Aggregation into the node's only store. Every update is forwarded (there is no cache that swallows some).
+//! Aggregation into the node's only store. Every update is forwarded.
 
 use super::rounded_keys::Row;
 use super::{AggregateFn, Context, ProcessError, Processor};

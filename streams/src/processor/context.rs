@@ -34,7 +34,7 @@ impl Context<'_> {
     /// Hands `record` to every child of the node, after the processor returns and in the order of the calls.
     #[inline]
     pub fn forward(&mut self, record: Record) {
-        self.out.push(Forwarded { record, child: None, held: None });
+        self.out.push(Forwarded::new(record));
     }
 
     /// [`Context::forward`] to the child called `child` alone.
@@ -42,7 +42,7 @@ impl Context<'_> {
         let Some(position) = self.children.iter().position(|name| name.as_str() == child) else {
             return Err(ProcessError::Record(format!("`{}` has no child `{child}`", self.name)));
         };
-        self.out.push(Forwarded { record, child: Some(position), held: None });
+        self.out.push(Forwarded { child: Some(position), ..Forwarded::new(record) });
         Ok(())
     }
 

@@ -1,19 +1,39 @@
 //! What a processor reports beside its results: failures that do not end its call, and reasons to stop the app.
 
 use super::{Context, ProcessError};
-use crate::Value;
 use crate::record::{Headers, Record};
+use crate::{Value, Window};
 use bytes::Bytes;
 use protocol::Str;
 
-/// A record that a processor has forwarded.
+/// A record that a processor has forwarded. It stays in its place until the next step takes it: a record is too large to be moved often.
 #[derive(Debug)]
 pub(crate) struct Forwarded {
-    pub record: Record,
+    /// `None` once it is taken.
+    pub record: Option<Record>,
+    /// The window that the key still has to be put into. An update that the cache replaces never needs its windowed key.
+    pub window: Option<Window>,
     /// The only child that gets it, by its position among the node's children.
     pub child: Option<usize>,
     /// There if the processor has released it from a store.
     pub held: Option<Box<HeldRecord>>,
+}
+
+impl Forwarded {
+    #[inline]
+    pub(crate) fn new(record: Record) -> Forwarded {
+        Forwarded { record: Some(record), window: None, child: None, held: None }
+    }
+
+    /// Gives the record its windowed key, if it lacks that.
+    #[inline]
+    pub(crate) fn complete_key(&mut self) {
+        if let Some(window) = self.window.take()
+            && let Some(record) = &mut self.record
+        {
+            record.key = window.with_key(std::mem::take(&mut record.key));
+        }
+    }
 }
 
 /// A record that a step has held back, as its store had it. If it fails, the error handler gets it in place of the record that has
@@ -82,11 +102,17 @@ impl Context<'_> {
         Ok((value.is_some() || !old.is_null()).then(|| (value.unwrap_or_default(), old)))
     }
 
+    /// [`Context::forward`] with the record's key in `window`.
+    #[inline]
+    pub(crate) fn forward_in(&mut self, window: Window, record: Record) {
+        self.out.push(Forwarded { window: Some(window), ..Forwarded::new(record) });
+    }
+
     /// Forwards what was `read` of a record that was held back. One that could not be read fails alone.
     pub(crate) fn release(&mut self, held: HeldRecord, read: Result<Record, ProcessError>) {
         match read {
             Ok(record) => {
-                self.out.push(Forwarded { record, child: None, held: Some(Box::new(held)) });
+                self.out.push(Forwarded { held: Some(Box::new(held)), ..Forwarded::new(record) });
             }
             Err(error) => {
                 let failure = StepFailure::new(self.name, error.to_string());

@@ -27,11 +27,8 @@ impl StreamThread {
         let ids: Vec<TaskId> = session.tasks.tasks.keys().copied().collect();
         // A refused result is recognised by its input, which for a merged update depends on when the cache is flushed.
         let merges = session.sender.transactions().is_none_or(|open| open.refusals.is_empty());
-        session.tasks.share_caches(if merges {
-            self.workshop.topology.cache_max_bytes()
-        } else {
-            0
-        });
+        let cache_bytes = if merges { self.workshop.topology.cache_max_bytes() } else { 0 };
+        session.tasks.share_caches(cache_bytes, session.sender.guarantee());
         let mut results = Results::default();
         for id in ids {
             loop {
@@ -97,9 +94,12 @@ impl StreamThread {
 
     /// Sends all updates that the tasks' caches hold, as a commit must.
     pub(super) fn flush_caches(&self, session: &mut Session) -> Result<(), SessionError> {
-        let ids: Vec<TaskId> = session.tasks.tasks.keys().copied().collect();
-        session.tasks.tasks.values_mut().for_each(Task::flush_cache);
-        ids.into_iter().try_for_each(|id| self.send_remaining_results(session, id))
+        for id in session.tasks.cached.clone() {
+            while session.tasks.tasks.get_mut(&id).is_some_and(Task::flush_cache) {
+                self.send_remaining_results(session, id)?;
+            }
+        }
+        Ok(())
     }
 
     /// Sends the rest of the results of the task's last record, and what its cache has released, piece by piece.

@@ -3,7 +3,7 @@
 use super::assignment::Inputs;
 use crate::store::CACHE_BYTES;
 use crate::task::{Input, InputQueues, Task};
-use crate::topology::TaskId;
+use crate::topology::{Guarantee, TaskId};
 use client::{Consumer, ConsumerRecord, TopicPartition};
 use std::collections::BTreeMap;
 
@@ -15,6 +15,10 @@ pub(super) struct Tasks {
     by_input: BTreeMap<TopicPartition, TaskId>,
     /// Of the records that were enqueued since the caches were last shared out.
     polled_bytes: usize,
+    /// What the caches were last shared out for; `None` when tasks have come or gone since.
+    shared: Option<(usize, Guarantee)>,
+    /// The tasks that had a share of the cache of updates then.
+    pub cached: Vec<TaskId>,
 }
 
 impl Tasks {
@@ -22,6 +26,7 @@ impl Tasks {
         self.by_input.extend(inputs.iter().map(|input| (input.clone(), task.id())));
         self.queues.insert(task.id(), InputQueues::new(inputs, max_idle_ms));
         self.tasks.insert(task.id(), task);
+        self.shared = None;
     }
 
     /// Closes a task that has nothing to commit, and drops the records that wait for it.
@@ -29,6 +34,7 @@ impl Tasks {
         self.by_input.retain(|_, task| *task != id);
         self.queues.remove(&id);
         self.tasks.remove(&id);
+        self.shared = None;
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -80,18 +86,24 @@ impl Tasks {
         }
     }
 
-    /// Divides the worker's caches evenly among the tasks that can use them.
-    pub(super) fn share_caches(&mut self, update_bytes: usize) {
-        let count =
-            |uses: fn(&Task) -> bool| self.tasks.values().filter(|t| uses(t)).count().max(1);
-        let (polled_bytes, cached) = (self.polled_bytes, count(Task::can_cache));
-        let row_bytes = usize::try_from(*CACHE_BYTES).unwrap_or_default() / count(Task::has_state);
-        for task in self.tasks.values_mut() {
-            task.set_cache_max_bytes(update_bytes / cached);
-            task.count_input(polled_bytes.div_ceil(cached));
-            task.set_recent_max_bytes(row_bytes);
+    /// Divides the worker's caches evenly among the tasks that can use them, and so the input that was polled.
+    pub(super) fn share_caches(&mut self, update_bytes: usize, guarantee: Guarantee) {
+        if self.shared.replace((update_bytes, guarantee)) != Some((update_bytes, guarantee)) {
+            let cached = self.tasks.values().filter(|task| task.can_cache(guarantee));
+            self.cached = cached.map(Task::id).collect();
+            let with_state = self.tasks.values().filter(|task| task.has_state()).count();
+            let row_bytes = usize::try_from(*CACHE_BYTES).unwrap_or_default() / with_state.max(1);
+            for task in self.tasks.values_mut() {
+                task.set_cache(update_bytes / self.cached.len().max(1), guarantee);
+                task.set_recent_max_bytes(row_bytes);
+            }
         }
-        self.polled_bytes = 0;
+        let polled_bytes = std::mem::take(&mut self.polled_bytes);
+        for id in &self.cached {
+            if let Some(task) = self.tasks.get_mut(id) {
+                task.count_input(polled_bytes.div_ceil(self.cached.len()));
+            }
+        }
     }
 
     pub(super) fn has_queued(&self) -> bool {

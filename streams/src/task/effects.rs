@@ -20,8 +20,7 @@ pub(super) struct JsonText {
 pub(super) struct Effects<'a> {
     pub origin: &'a Origin,
     pub input: Option<&'a Input>,
-    /// `None` while it is off, or being flushed.
-    pub cache: Option<&'a mut Cache>,
+    pub cache: &'a mut Cache,
     /// What is written where the value comes out as it came in, so that neither the digits of its decimals nor the order
     /// of its fields change.
     pub json: Option<&'a JsonText>,

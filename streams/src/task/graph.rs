@@ -1,16 +1,15 @@
 //! A subtopology as one task runs it: its nodes with processors of their own.
 
+mod flow;
+
 use super::effects::{Effects, TopicFormat};
-use crate::processor::{Context, Forwarded, HeldRecord, ProcessError, Processor, StepFailure};
-use crate::record::Record;
+use crate::processor::{Forwarded, Processor};
 use crate::store::StoreError;
-use crate::topology::{NodeId, NodeKind, Subtopology, TimestampExtractor, Topic, Topology};
+use crate::topology::{
+    Guarantee, Merging, NodeId, NodeKind, Subtopology, TimestampExtractor, Topic, Topology,
+};
 use protocol::Str;
 use std::collections::{BTreeSet, HashMap};
-use std::sync::Arc;
-
-/// Records for which a step keeps room.
-const KEPT_RECORDS: usize = 10_000;
 
 enum Kind {
     Source,
@@ -21,12 +20,12 @@ enum Kind {
 struct Unit {
     name: Str,
     kind: Kind,
-    children: Arc<[usize]>,
+    children: Box<[usize]>,
     child_names: Box<[Str]>,
     /// As indexes into the task's stores.
     stores: Box<[usize]>,
-    /// What it is given waits in the task's cache, if that is on.
-    is_cached: bool,
+    /// When what it is given waits in the task's cache.
+    merging: Merging,
     /// Kept between records, so that forwarding allocates nothing.
     buffer: Vec<Forwarded>,
 }
@@ -90,7 +89,7 @@ impl Graph {
                     .map(|c| Str::copy(&topology.node(*c).name))
                     .collect(),
                 stores: node.stores.iter().filter_map(|s| store_index.get(s).copied()).collect(),
-                is_cached: topology.is_cached(*id),
+                merging: topology.merging(*id),
                 buffer: Vec::new(),
             });
         }
@@ -109,8 +108,8 @@ impl Graph {
         self.sources.iter().filter(|source| source.format.internal).count() > 1
     }
 
-    pub(super) fn has_cached_units(&self) -> bool {
-        self.units.iter().any(|unit| unit.is_cached)
+    pub(super) fn has_cached_units(&self, guarantee: Guarantee) -> bool {
+        self.units.iter().any(|unit| unit.merging.is_allowed(guarantee))
     }
 
     pub(super) fn is_sink(&self, name: &Str) -> bool {
@@ -137,112 +136,5 @@ impl Graph {
     pub(super) fn resume(&mut self, effects: &mut Effects<'_>) -> Result<(), StoreError> {
         let Some(unit) = self.unfinished.pop_first() else { return Ok(()) };
         self.call(unit, effects, |processor, context| processor.resume(context))
-    }
-
-    /// Runs `record` through `unit` and all below it, depth first, as Kafka Streams does.
-    pub(super) fn run(
-        &mut self,
-        unit: usize,
-        record: Record,
-        effects: &mut Effects<'_>,
-    ) -> Result<(), StoreError> {
-        let Some(this) = self.units.get(unit).filter(|_| !effects.room.is_exceeded()) else {
-            return Ok(());
-        };
-        if this.is_cached
-            && let Some(cache) = &mut effects.cache
-        {
-            cache.put(unit, record, effects.input, effects.json);
-            return Ok(());
-        }
-        match &this.kind {
-            Kind::Source => self.forward(unit, record, None, effects),
-            Kind::Sink(sink) => {
-                effects.write(&this.name, sink, &record);
-                Ok(())
-            }
-            Kind::Processor(_) => {
-                self.call(unit, effects, |processor, context| processor.process(context, record))
-            }
-        }
-    }
-
-    /// Calls the processor of `unit`, and runs what it has forwarded.
-    pub(super) fn call(
-        &mut self,
-        unit: usize,
-        effects: &mut Effects<'_>,
-        method: impl FnOnce(&mut dyn Processor, &mut Context<'_>) -> Result<(), ProcessError>,
-    ) -> Result<(), StoreError> {
-        let Some(this) = self.units.get_mut(unit) else { return Ok(()) };
-        let Kind::Processor(processor) = &mut this.kind else { return Ok(()) };
-        let (mut out, mut is_unfinished) = (std::mem::take(&mut this.buffer), false);
-        let mut context = Context {
-            out: &mut out,
-            stores: effects.stores,
-            timers: effects.timers,
-            unit,
-            name: &this.name,
-            children: &this.child_names,
-            connected: &this.stores,
-            origin: effects.origin,
-            dropped: effects.dropped,
-            failures: effects.failures,
-            room: effects.room,
-            is_unfinished: &mut is_unfinished,
-        };
-        match method(&mut **processor, &mut context) {
-            Ok(()) => {
-                for Forwarded { record, child, held } in out.drain(..) {
-                    let earlier = effects.failures.len();
-                    self.forward(unit, record, child, effects)?;
-                    if let Some(held) = held {
-                        self.blame(unit, &held, effects.failures.iter_mut().skip(earlier));
-                    }
-                }
-            }
-            Err(ProcessError::Record(message)) => {
-                out.clear();
-                effects.failures.push(StepFailure::new(&this.name, message));
-            }
-            Err(ProcessError::Store(error)) => return Err(error),
-        }
-        if is_unfinished {
-            self.unfinished.insert(unit);
-        }
-        out.shrink_to(KEPT_RECORDS);
-        if let Some(this) = self.units.get_mut(unit) {
-            this.buffer = out;
-        }
-        Ok(())
-    }
-
-    /// What fails below a record that was held back is a failure of that record.
-    fn blame<'f>(
-        &self,
-        unit: usize,
-        held: &HeldRecord,
-        failures: impl Iterator<Item = &'f mut StepFailure>,
-    ) {
-        for failure in failures {
-            failure.held.get_or_insert_with(|| (self.name(unit), held.clone()));
-        }
-    }
-
-    #[inline]
-    fn forward(
-        &mut self,
-        unit: usize,
-        record: Record,
-        only: Option<usize>,
-        effects: &mut Effects<'_>,
-    ) -> Result<(), StoreError> {
-        let Some(this) = self.units.get(unit) else { return Ok(()) };
-        let only = only.or((this.children.len() == 1).then_some(0));
-        if let Some(&child) = only.and_then(|position| this.children.get(position)) {
-            return self.run(child, record, effects);
-        }
-        let children = this.children.clone();
-        children.iter().try_for_each(|child| self.run(*child, record.clone(), effects))
     }
 }

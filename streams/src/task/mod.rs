@@ -6,7 +6,7 @@
 //! * `queues`: which input record is next; `process`, `run`, `graph`, `effects`, `room`, `timers`: what becomes of it; `failures`: the error handlers;
 //!   `cache`: merges updates.
 //! * `positions`, `origin`: what was read, and what was seen before.
-//! * `stores`, `uncommitted`, `scan`, `variables`: the state between two commits; `recent`: committed rows in memory.
+//! * `stores`, `uncommitted`, `scan`, `variables`: the state between two commits; `recent`: committed rows in memory; `parsed`: values of rows.
 //! * `committer`: the steps of a worker's commit; `commit`, `claims`: one task's part in them.
 //! * `restore`, `checkpoint`, `compare`, `rewrite`: a task before it is ready, and a standby task.
 
@@ -22,6 +22,7 @@ mod failures;
 mod graph;
 mod layout;
 mod origin;
+mod parsed;
 mod positions;
 mod process;
 mod queues;

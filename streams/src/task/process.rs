@@ -4,6 +4,7 @@ use super::effects::{Effects, JsonText};
 use super::graph::{Graph, GraphSource};
 use super::run::{Cause, NO_INPUT, origin_of};
 use super::{Clock, Failure, Input, ORIGIN_HEADER, Output, Task, Variable, change, origin};
+use crate::processor::Forwarded;
 use crate::record::{Headers, Record};
 use crate::store::StoreError;
 use crate::store::meta::{OriginOffset, OriginPartition};
@@ -50,9 +51,10 @@ impl Task {
                 OriginPartition { topic: origin::topic_hash(topic_id), partition: input.partition };
             (from, OriginOffset { epoch: self.leader_epoch, offset: input.offset, index: 0 })
         });
+        let mut next = Forwarded::new(record);
         let cause = Cause { input: Some(input), json: json.as_ref(), descent };
         self.run(cause, out, failures, |graph, effects| {
-            graph.run(unit, record, effects)?;
+            graph.run(unit, &mut next, effects)?;
             now_ms.map_or(Ok(()), |now_ms| call_timers(graph, Clock::StreamTime, now_ms, effects))
         })
     }

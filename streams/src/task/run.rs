@@ -1,12 +1,12 @@
 //! One run of a task's graph, for a record or a timer: its results become records to send, and its failures go to their handlers.
 
-use super::cache::Update;
 use super::effects::{Effects, JsonText};
 use super::graph::Graph;
 use super::{Failure, Input, Output, Room, Task};
 use crate::record::Origin;
 use crate::store::StoreError;
 use crate::store::meta::{OriginOffset, OriginPartition};
+use crate::topology::Guarantee;
 use protocol::Str;
 
 /// The input record that results descend from, and the number of the next one.
@@ -38,13 +38,13 @@ impl Task {
     }
 
     /// Whether any of its updates can be merged.
-    pub(crate) fn can_cache(&self) -> bool {
-        self.graph.has_cached_units()
+    pub(crate) fn can_cache(&self, guarantee: Guarantee) -> bool {
+        self.graph.has_cached_units(guarantee)
     }
 
     /// Whoever turns the cache on has to call [`Task::flush_cache`] before each commit.
-    pub(crate) fn set_cache_max_bytes(&mut self, bytes: usize) {
-        self.cache.set_max_bytes(bytes);
+    pub(crate) fn set_cache(&mut self, max_bytes: usize, guarantee: Guarantee) {
+        self.cache.set(max_bytes, guarantee);
     }
 
     /// Adds the task's share of what its worker has read to the size of its cache.
@@ -52,9 +52,11 @@ impl Task {
         self.cache.count_input(bytes);
     }
 
-    /// Makes all updates that the cache holds the task's next results.
-    pub(crate) fn flush_cache(&mut self) {
+    /// Makes all updates that the cache holds the task's next results, and returns whether there are any. They may lead to updates of
+    /// further tables, which the cache holds again.
+    pub(crate) fn flush_cache(&mut self) -> bool {
         self.cache.flush();
+        self.has_more_results()
     }
 
     /// Appends the next piece of the results that wait, and returns the record that has caused it; `None` when there is no more.
@@ -68,15 +70,13 @@ impl Task {
             self.run(cause, out, failures, Graph::resume)?;
             return Ok(Some(input));
         }
-        let Some(Update { unit, record, input, json, .. }) = self.cache.next_released() else {
-            return Ok(None);
-        };
-        let cause = Cause { input: Some(&input), json: json.as_ref(), descent: None };
+        let Some(mut update) = self.cache.next_released() else { return Ok(None) };
+        let json = update.json();
+        let cause = Cause { input: Some(&update.input), json: json.as_ref(), descent: None };
         self.run(cause, out, failures, |graph, effects| {
-            effects.cache = None;
-            graph.run(unit, record, effects)
+            graph.run(update.unit, &mut update.change, effects)
         })?;
-        Ok(Some(input))
+        Ok(Some(update.input))
     }
 
     pub(super) fn run(
@@ -91,7 +91,7 @@ impl Task {
         let mut effects = Effects {
             origin: &origin,
             input: cause.input,
-            cache: self.cache.is_on().then_some(&mut self.cache),
+            cache: &mut self.cache,
             json: cause.json,
             stores: &mut self.stores,
             timers: &mut self.timers,

@@ -1,12 +1,15 @@
-//! The stores of a task while it processes: what changed since the last commit, over the engine. All is bytes here;
+//! The stores of a task while it processes: what changed since the last commit, over the engine.
 //! [`crate::processor`] has the views of each kind of store.
 
+mod rows;
+
+use super::parsed::Parsed;
 use super::recent::Recent;
 use super::uncommitted::{self, Uncommitted};
 use super::variables::Variables;
 use crate::processor::{ProcessError, Retention};
-use crate::store::changelog::{Change, NOW};
-use crate::store::{GlobalStores, KeyRange, MAX_KEY_BYTES, StateStore, StoreError, Write};
+use crate::store::changelog::Change;
+use crate::store::{GlobalStores, KeyRange, StateStore, StoreError, Write};
 use crate::topology::{StoreDefinition, StoreKind, StoreSpec};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use protocol::Str;
@@ -23,6 +26,7 @@ pub(crate) struct TaskStores {
     engine: Box<dyn StateStore>,
     uncommitted: Vec<Uncommitted>,
     recent: RefCell<Recent>,
+    parsed: RefCell<Parsed>,
     dirty_bytes: usize,
     /// Longest row, key and value: its changelog must take it.
     max_row_bytes: usize,
@@ -50,6 +54,7 @@ impl TaskStores {
             definitions,
             engine,
             recent: RefCell::default(),
+            parsed: RefCell::default(),
             dirty_bytes: 0,
             max_row_bytes,
             variables,
@@ -91,61 +96,6 @@ impl TaskStores {
     /// Bytes that wait for the next commit.
     pub(crate) fn dirty_bytes(&self) -> usize {
         self.dirty_bytes
-    }
-
-    /// The value and timestamp of a key.
-    pub(crate) fn get_raw(
-        &self,
-        store: usize,
-        key: &[u8],
-    ) -> Result<Option<(Bytes, i64)>, StoreError> {
-        let read = || self.read_committed(store, key);
-        let (value, timestamp_ms) = match self.uncommitted.get(store).and_then(|r| r.get(key)) {
-            Some(change) => change.clone(),
-            None if key.len() > MAX_KEY_BYTES => return Ok(None),
-            None => self.recent.borrow_mut().get(store, key, read)?,
-        };
-        Ok(value.map(|value| (value, timestamp_ms)))
-    }
-
-    fn read_committed(&self, store: usize, key: &[u8]) -> Result<uncommitted::Change, StoreError> {
-        let Some(stored) = self.engine.get(store, key)? else { return Ok((None, NOW)) };
-        let (value, timestamp_ms) = split(self.name(store), stored)?;
-        Ok((Some(value), timestamp_ms))
-    }
-
-    /// Puts a value, or with `None` removes the key.
-    pub(crate) fn put_raw(
-        &mut self,
-        store: usize,
-        key: &[u8],
-        value: Option<Bytes>,
-        timestamp_ms: i64,
-    ) -> Result<(), ProcessError> {
-        let length = value.as_ref().map_or(0, Bytes::len);
-        self.check_size(store, key.len(), length)?;
-        let Some(rows) = self.uncommitted.get_mut(store) else { return Ok(()) };
-        // A view would keep a whole fetch alive.
-        let value = value.map(|v| if v.is_unique() { v } else { Bytes::copy_from_slice(&v) });
-        let is_new = rows.put(key, (value, timestamp_ms));
-        self.dirty_bytes += length + if is_new { key.len() } else { 0 };
-        Ok(())
-    }
-
-    fn check_size(&self, store: usize, key: usize, value: usize) -> Result<(), ProcessError> {
-        let (name, bytes, most) = (self.name(store), key + value, self.max_row_bytes);
-        if bytes > most {
-            return Err(ProcessError::Record(format!(
-                "its row in the store `{name}` would take {bytes} bytes, more than the {most} that processing.maxRecordBytes \
-                 allows"
-            )));
-        }
-        if key > MAX_KEY_BYTES {
-            return Err(ProcessError::Record(format!(
-                "its key in the store `{name}` would take {key} bytes; a key may have {MAX_KEY_BYTES}"
-            )));
-        }
-        Ok(())
     }
 
     pub(super) fn uncommitted_range(

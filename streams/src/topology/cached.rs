@@ -1,14 +1,39 @@
 //! Which nodes get a table's updates through the cache that merges them.
 
-use super::{NodeId, NodeKind, Topic, Topology};
+use super::{Guarantee, NodeId, NodeKind, Topic, Topology};
+
+/// When the updates that a node gets may be merged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Merging {
+    Never,
+    /// State depends on them. After a crash the cache is flushed at other records, so what was sent before must have been aborted.
+    InTransactions,
+    Always,
+}
+
+impl Merging {
+    pub(crate) fn is_allowed(self, guarantee: Guarantee) -> bool {
+        match self {
+            Merging::Never => false,
+            Merging::InTransactions => guarantee == Guarantee::ExactlyOnceV2,
+            Merging::Always => true,
+        }
+    }
+}
 
 impl Topology {
-    /// Whether a table's changes become a stream at `id`, or go to a topic, and no state depends on each of them.
-    pub(crate) fn is_cached(&self, id: NodeId) -> bool {
+    /// Updates are merged where a table's changes become a stream, are grouped or go to a topic. A node with stores gets each, since it
+    /// may look the table's present row up.
+    pub(crate) fn merging(&self, id: NodeId) -> Merging {
         let is_table = |node| self.details(node).view.is_some();
-        !is_table(id)
-            && self.only_parent(id).is_some_and(|parent| is_table(parent) && self.updates(parent))
-            && self.leads_to_no_state(id)
+        let leaves_table = !is_table(id)
+            && self.node(id).stores.is_empty()
+            && self.only_parent(id).is_some_and(|parent| is_table(parent) && self.updates(parent));
+        match leaves_table {
+            false => Merging::Never,
+            true if self.leads_to_no_state(id) => Merging::Always,
+            true => Merging::InTransactions,
+        }
     }
 
     fn only_parent(&self, id: NodeId) -> Option<NodeId> {
@@ -44,28 +69,31 @@ impl Topology {
 mod tests {
     use crate::app::compile_app;
     use crate::operators::testing::spec;
-    use crate::topology::NodeId;
+    use crate::topology::{Guarantee, NodeId};
 
-    /// How many nodes are cached in a pipeline of these steps behind a grouping.
-    fn cached(steps: &str) -> usize {
+    /// How many nodes are cached in a pipeline of these steps behind a grouping: without transactions, and with them.
+    fn cached(steps: &str) -> [usize; 2] {
         let topology = compile_app(&spec(&format!(
             "sources: [{{name: in, topic: in}}]
 pipelines: [{{name: p, from: in, steps: [{{name: g, groupByKey: {{}}}}, {steps}], to: {{topic: out}}}}]"
         )))
         .unwrap();
-        (0..topology.nodes().len()).filter(|id| topology.is_cached(NodeId(*id))).count()
+        [Guarantee::AtLeastOnce, Guarantee::ExactlyOnceV2].map(|guarantee| {
+            let nodes = (0..topology.nodes().len()).map(NodeId);
+            nodes.filter(|id| topology.merging(*id).is_allowed(guarantee)).count()
+        })
     }
 
     #[test]
-    fn updates_are_merged_once_where_they_leave_the_last_table() {
+    fn updates_are_merged_where_they_leave_a_table_and_before_state_only_in_transactions() {
         let count = "{name: c, count: {}}";
-        assert_eq!(cached(count), 1);
-        assert_eq!(cached(&format!("{count}, {{name: f, filter: {{where: value > 1}}}}")), 1);
-        assert_eq!(cached(&format!("{count}, {{name: s, toStream: {{}}}}")), 1);
+        assert_eq!(cached(count), [1, 1]);
+        assert_eq!(cached(&format!("{count}, {{name: f, filter: {{where: value > 1}}}}")), [1, 1]);
+        assert_eq!(cached(&format!("{count}, {{name: s, toStream: {{}}}}")), [1, 1]);
         let again = "{name: r, groupBy: {key: value}}, {name: d, count: {}}";
-        assert_eq!(cached(&format!("{count}, {again}")), 1);
-        assert_eq!(cached(&format!("{count}, {{name: s, toStream: {{}}}}, {again}")), 1);
-        assert_eq!(cached(&format!("{{name: w, windowedBy: {{tumbling: 1m}}}}, {count}")), 1);
+        assert_eq!(cached(&format!("{count}, {again}")), [1, 2]);
+        assert_eq!(cached(&format!("{count}, {{name: s, toStream: {{}}}}, {again}")), [1, 2]);
+        assert_eq!(cached(&format!("{{name: w, windowedBy: {{tumbling: 1m}}}}, {count}")), [1, 1]);
     }
 
     #[test]
@@ -73,7 +101,7 @@ pipelines: [{{name: p, from: in, steps: [{{name: g, groupByKey: {{}}}}, {steps}]
         let windows = "{name: w, windowedBy: {tumbling: 1m}}, {name: c, count: {}}";
         assert_eq!(
             cached(&format!("{windows}, {{name: s, suppress: {{untilWindowCloses: true}}}}")),
-            0
+            [0, 0]
         );
     }
 }

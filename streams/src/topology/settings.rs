@@ -157,8 +157,8 @@ impl Topology {
     }
 
     /// The size of a worker's cache that merges updates (`statestore.cache.max.bytes`); 0, the default, turns it off. Where a table's changes
-    /// become a stream or go to a topic, and no state depends on them, only the latest of each key goes on: at the next commit, or when the
-    /// cache is full. The test driver has no cache.
+    /// become a stream or go to a topic, only the latest of each key goes on: at the next commit, or when the cache is full. Changes that
+    /// other state depends on are merged only with transactions. The test driver has no cache.
     #[must_use]
     pub fn with_cache_max_bytes(mut self, bytes: usize) -> Topology {
         self.settings.cache_max_bytes = bytes;

@@ -2,7 +2,9 @@
 
 use crate::support::{Cluster, NEVER_MS, word_count_with, words};
 use client::{ConfigOp, ProducerRecord};
-use streams::{Guarantee, Topology};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use streams::{Guarantee, StreamsBuilder, Topology};
 
 const GUARANTEES: [Guarantee; 2] = [Guarantee::AtLeastOnce, Guarantee::ExactlyOnceV2];
 
@@ -64,6 +66,43 @@ async fn an_app_gets_past_refused_updates_of_alternating_keys_in_transactions() 
     assert_eq!(cluster.latest("word-counts").await.0, words(&["new"]));
     worker.shutdown().await;
     cluster.shutdown().await;
+}
+
+/// How many words have each count, and a copy of the counts in the task that makes them.
+fn counts_of_counts() -> Topology {
+    let builder = StreamsBuilder::new();
+    let lines = builder.stream::<Option<String>, String>("lines");
+    let counts = lines.group_by("by-word", |_, word| (word.clone(), word)).count("counts");
+    let by_count = counts.group_by("by-count", |word, count| (count.to_string(), word));
+    by_count.count("words").to_stream().to("words");
+    let updates = counts.to_stream().group_by_key("by-key");
+    updates.reduce("copy", |_, latest| latest).to_stream().to("word-counts");
+    builder.build().unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn updates_that_state_depends_on_are_merged_only_in_transactions() {
+    let lines: Vec<String> = (0..1010).map(|i| format!("word{}", i % 50)).collect();
+    let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
+    let [plain, transactions] = GUARANTEES;
+    for (guarantee, bytes) in [(plain, 1 << 20), (transactions, 20_000), (transactions, 1 << 20)] {
+        let cluster = Cluster::start().await;
+        cluster.create(&[("lines", 1), ("words", 1), ("word-counts", 1)]).await;
+        cluster.produce_lines(&lines).await;
+        let topology = counts_of_counts().with_guarantee(guarantee).with_cache_max_bytes(bytes);
+        let (topology, dir) = (Arc::new(topology), tempfile::tempdir().unwrap());
+        let worker = cluster.worker_with_interval("app", &topology, dir.path(), NEVER_MS).await;
+        worker.caught_up().await.unwrap();
+        assert_eq!(cluster.latest("word-counts").await.0, words(&lines), "{guarantee}, {bytes}");
+        let mut counts = cluster.latest("words").await.0;
+        // Each update reaches every count up to the last one.
+        assert!(guarantee == transactions || counts.len() == 21, "{counts:?}");
+        assert!(guarantee == plain || bytes < 1 << 20 || counts.len() < 21, "{counts:?}");
+        counts.retain(|_, words| *words != 0);
+        assert_eq!(counts, BTreeMap::from([("20".into(), 40), ("21".into(), 10)]));
+        worker.shutdown().await;
+        cluster.shutdown().await;
+    }
 }
 
 async fn refuse_old_counts(cluster: &Cluster) {

@@ -125,8 +125,9 @@ impl WindowAggregate {
         let is_session = matches!(self.windows, Windows::Session(_));
         let headers = if is_session { Headers::default() } else { record.headers };
         for Update { window, old, value, timestamp_ms } in self.updates.drain(..) {
-            let key = window.with_key(record.key.clone());
-            context.forward(Record { key, value, old, timestamp_ms, headers: headers.clone() });
+            let key = record.key.clone();
+            let update = Record { key, value, old, timestamp_ms, headers: headers.clone() };
+            context.forward_in(window, update);
         }
     }
 }

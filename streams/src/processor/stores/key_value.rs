@@ -1,6 +1,7 @@
 //! Key-value stores, with a timestamp for each row.
 
-use super::{Rows, key_to_write, wrong_kind};
+use super::row_key::RowKey;
+use super::{Rows, key_to_write, null_key, wrong_kind};
 use crate::Value;
 use crate::processor::ProcessError;
 use crate::store::KeyRange;
@@ -26,11 +27,10 @@ impl<'a> KeyValueStore<'a> {
     /// The value of `key`, and its timestamp (ms).
     pub fn get(&self, key: &Value) -> Result<Option<(Value, i64)>, ProcessError> {
         let store = self.stores.definition(self.store)?;
-        let Some(key) = store.key.write(key)? else { return Ok(None) };
-        let Some((value, timestamp_ms)) = self.stores.get_raw(self.store, &key)? else {
+        if key.is_null() {
             return Ok(None);
-        };
-        Ok(Some((store.value.read(Some(&value))?, timestamp_ms)))
+        }
+        self.stores.get_value(self.store, &RowKey::new(&store.key, key)?)
     }
 
     /// Puts a value; null removes the key.
@@ -41,8 +41,11 @@ impl<'a> KeyValueStore<'a> {
         timestamp_ms: i64,
     ) -> Result<(), ProcessError> {
         let store = self.stores.definition(self.store)?;
-        let (key, value) = (key_to_write(store, key)?, store.value.write(value)?);
-        self.stores.put_raw(self.store, &key, value, timestamp_ms)
+        if key.is_null() {
+            return Err(null_key(store));
+        }
+        let key = RowKey::new(&store.key, key)?;
+        self.stores.put_value(self.store, &key, value, timestamp_ms)
     }
 
     /// The rows of a range of keys; `..` is all of them.

@@ -4,6 +4,7 @@
 
 mod key_value;
 mod retention;
+mod row_key;
 mod session;
 mod versioned;
 mod window;
@@ -113,8 +114,11 @@ impl KeyParts {
 
 /// The bytes of a key that is to be written.
 fn key_to_write(store: &StoreDefinition, key: &Value) -> Result<Bytes, ProcessError> {
-    let null = || ProcessError::Record(format!("store `{}` has no null keys", store.name));
-    store.key.write(key)?.ok_or_else(null)
+    store.key.write(key)?.ok_or_else(|| null_key(store))
+}
+
+fn null_key(store: &StoreDefinition) -> ProcessError {
+    ProcessError::Record(format!("store `{}` has no null keys", store.name))
 }
 
 fn wrong_kind(store: &StoreDefinition, wanted: &str) -> ProcessError {

@@ -1,13 +1,14 @@
 //! Window stores. A row's key is the key, the window's start (8 bytes) and a sequence number (4 bytes), which is 0 unless the store keeps
 //! duplicates.
 
-use super::{KeyParts, Retention, Rows, key_to_write, wrong_kind};
+use super::row_key::RowKey;
+use super::{KeyParts, Retention, Rows, null_key, wrong_kind};
 use crate::processor::ProcessError;
 use crate::store::KeyRange;
 use crate::task::TaskStores;
 use crate::topology::StoreKind;
 use crate::{Value, Window};
-use bytes::{Buf, BufMut, Bytes, BytesMut};
+use bytes::{Buf, Bytes};
 use std::ops::RangeInclusive;
 
 const SUFFIX_BYTES: usize = size_of::<i64>() + size_of::<u32>();
@@ -36,12 +37,15 @@ impl<'a> WindowStore<'a> {
 
     /// The value of a window, and its timestamp (ms). A store with duplicates is read by [`WindowStore::fetch`].
     pub fn get(&self, key: &Value, start_ms: i64) -> Result<Option<(Value, i64)>, ProcessError> {
-        let store = self.stores.definition(self.store)?;
-        let is_retained = self.retains(start_ms);
-        let Some(key) = store.key.write(key)?.filter(|_| is_retained) else { return Ok(None) };
-        let found = self.stores.get_raw(self.store, &row_key(&key, start_ms, 0))?;
-        let Some((value, timestamp_ms)) = found else { return Ok(None) };
-        Ok(Some((store.value.read(Some(&value))?, timestamp_ms)))
+        if key.is_null() {
+            return Ok(None);
+        }
+        let mut row = self.key(key)?;
+        if !self.retains(start_ms) {
+            return Ok(None);
+        }
+        append_window(&mut row, start_ms, 0);
+        self.stores.get_value(self.store, &row)
     }
 
     /// Puts a value; null removes the window, unless the store keeps duplicates. Returns false, and puts nothing, when the window is
@@ -52,9 +56,8 @@ impl<'a> WindowStore<'a> {
         value: &Value,
         timestamp_ms: i64,
     ) -> Result<bool, ProcessError> {
-        let store = self.stores.definition(self.store)?;
-        let (key, value) = (key_to_write(store, key)?, store.value.write(value)?);
-        if self.duplicates && value.is_none() {
+        let mut row = self.key(key)?;
+        if self.duplicates && value.is_null() {
             return Ok(true);
         }
         if !self.retains(start_ms) {
@@ -62,7 +65,8 @@ impl<'a> WindowStore<'a> {
         }
         let sequence =
             if self.duplicates { Retention::next_sequence(self.stores, self.store) } else { 0 };
-        self.stores.put_raw(self.store, &row_key(&key, start_ms, sequence), value, timestamp_ms)?;
+        append_window(&mut row, start_ms, sequence);
+        self.stores.put_value(self.store, &row, value, timestamp_ms)?;
         Retention::after_put(self.stores, self.store, start_ms)?;
         Ok(true)
     }
@@ -92,12 +96,23 @@ impl<'a> WindowStore<'a> {
         starts_ms: RangeInclusive<i64>,
         descending: bool,
     ) -> Result<Rows, ProcessError> {
-        let key = key_to_write(self.stores.definition(self.store)?, key)?;
-        let times_ms = self.retained(starts_ms);
-        let low = row_key(&key, *times_ms.start(), 0);
-        let high = row_key(&key, (*times_ms.end()).max(0), u32::MAX);
-        let range = KeyRange { descending, ..KeyRange::new(low..=high) };
-        Ok(Rows { key_bytes: Some(key.len()), times_ms, ..Rows::new(self.store, range) })
+        let (mut low, mut high) = (self.key(key)?, self.key(key)?);
+        let (key_bytes, times_ms) = (Some(low.len()), self.retained(starts_ms));
+        append_window(&mut low, *times_ms.start(), 0);
+        append_window(&mut high, (*times_ms.end()).max(0), u32::MAX);
+        let keys = Bytes::copy_from_slice(&low)..=Bytes::copy_from_slice(&high);
+        let range = KeyRange { descending, ..KeyRange::new(keys) };
+        Ok(Rows { key_bytes, times_ms, ..Rows::new(self.store, range) })
+    }
+
+    /// What the keys of all its rows begin with.
+    #[inline]
+    fn key(&self, key: &Value) -> Result<RowKey, ProcessError> {
+        let store = self.stores.definition(self.store)?;
+        if key.is_null() {
+            return Err(null_key(store));
+        }
+        Ok(RowKey::new(&store.key, key)?)
     }
 
     /// No row is later than the store's time: a range that ends there takes in few rows of longer keys.
@@ -108,12 +123,10 @@ impl<'a> WindowStore<'a> {
     }
 }
 
-fn row_key(key: &[u8], start_ms: i64, sequence: u32) -> Bytes {
-    let mut out = BytesMut::with_capacity(key.len() + SUFFIX_BYTES);
-    out.put_slice(key);
-    out.put_i64(start_ms);
-    out.put_u32(sequence);
-    out.freeze()
+#[inline]
+fn append_window(key: &mut RowKey, start_ms: i64, sequence: u32) {
+    key.append(&start_ms.to_be_bytes());
+    key.append(&sequence.to_be_bytes());
 }
 
 pub(super) fn split_key(row: &Bytes, size_ms: i64) -> Option<KeyParts> {

@@ -1,15 +1,22 @@
 use super::*;
+use crate::record::Record;
+use crate::{Value, Window};
 
 fn put(cache: &mut Cache, unit: usize, key: Value, value: i64) {
     let input = Input { offset: value, value: Some(vec![0; 100].into()), ..Input::default() };
-    cache.put(unit, Record { key, value: value.into(), ..Record::default() }, Some(&input), None);
+    let record = Record { key, value: value.into(), old: (value - 1).into(), ..Record::default() };
+    cache.put(unit, &mut Forwarded::new(record), Some(&input), None);
     cache.count_input(input.bytes());
+}
+
+fn record(update: &Update) -> &Record {
+    update.change.record.as_ref().unwrap()
 }
 
 /// The values that are released; each has come with its own input.
 fn released(cache: &mut Cache) -> Vec<i64> {
     let updates = std::iter::from_fn(|| cache.next_released());
-    let checked = updates.inspect(|u| assert_eq!(u.record.value, u.input.offset.into()));
+    let checked = updates.inspect(|u| assert_eq!(record(u).value, u.input.offset.into()));
     checked.map(|update| update.input.offset).collect()
 }
 
@@ -35,7 +42,7 @@ fn the_last_update_of_each_key_and_node_is_released_in_the_order_of_the_updates(
 
 #[test]
 fn it_is_flushed_when_its_keys_or_the_input_that_they_refer_to_fill_it() {
-    for (keys, expected) in [(1, 1..=1), (1000, 2..=20)] {
+    for (keys, expected) in [(1, 1..=1), (1000, 2..=25)] {
         let mut cache = Cache { max_bytes: 10_000, ..Cache::default() };
         let filling = (0..100).find(|value| {
             put(&mut cache, 0, Value::Int(value % keys), *value);
@@ -51,6 +58,31 @@ fn it_is_flushed_when_its_keys_or_the_input_that_they_refer_to_fill_it() {
 fn what_it_holds_is_released_when_it_is_turned_off() {
     let mut cache = Cache { max_bytes: 1 << 20, ..Cache::default() };
     put(&mut cache, 0, "a".into(), 1);
-    cache.set_max_bytes(0);
-    assert_eq!(released(&mut cache), [1]);
+    cache.set(0, Guarantee::ExactlyOnceV2);
+    assert!(cache.takes(Merging::InTransactions));
+    put(&mut cache, 0, "a".into(), 2);
+    assert_eq!(released(&mut cache), [1, 2]);
+    assert!(!cache.takes(Merging::Always));
+}
+
+#[test]
+fn a_merged_update_goes_from_the_first_old_row_to_the_last_new_one() {
+    let mut cache = Cache { max_bytes: 1 << 20, ..Cache::default() };
+    (5..8).for_each(|value| put(&mut cache, 0, "a".into(), value));
+    cache.flush();
+    let update = cache.next_released().unwrap();
+    assert_eq!((&record(&update).old, &record(&update).value), (&4.into(), &7.into()));
+}
+
+#[test]
+fn the_windows_of_a_key_are_merged_each_for_itself() {
+    let mut cache = Cache { max_bytes: 1 << 20, ..Cache::default() };
+    let windows = [(0, 5), (0, 9), (1, 9), (0, 5)];
+    let windows = windows.map(|(start_ms, end_ms)| Some(Window { start_ms, end_ms }));
+    for window in windows {
+        cache.put(0, &mut Forwarded { window, ..Forwarded::new(Record::default()) }, None, None);
+    }
+    cache.flush();
+    let updates = std::iter::from_fn(|| cache.next_released());
+    assert_eq!(updates.map(|update| update.change.window).collect::<Vec<_>>(), windows[1..]);
 }

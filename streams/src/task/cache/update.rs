@@ -1,0 +1,71 @@
+//! The changes of one row, merged.
+
+use super::values::add_size;
+use crate::processor::Forwarded;
+use crate::task::effects::JsonText;
+use crate::task::{Input, ORIGIN_HEADER};
+use bytes::Bytes;
+use std::mem::swap;
+
+#[derive(Debug)]
+pub(in crate::task) struct Update {
+    /// The node that gets it.
+    pub unit: usize,
+    /// From the row before the first change to the row after the last one.
+    pub change: Forwarded,
+    /// What has caused the last change: the error handler gets that if the update fails.
+    pub input: Input,
+    /// What the value was read from, if it is the input's.
+    pub(super) text: Option<Bytes>,
+    /// Counts the changes of all rows.
+    pub(super) sequence: u64,
+    pub(super) value_bytes: usize,
+}
+
+impl Update {
+    /// Takes the record of `first`.
+    pub(super) fn new(unit: usize, first: &mut Forwarded, max_bytes: usize) -> Update {
+        let change = Forwarded { record: first.record.take(), held: None, ..*first };
+        let mut value_bytes = 0;
+        if let Some(record) = &change.record {
+            add_size(&record.value, &mut value_bytes, max_bytes);
+        }
+        Update { unit, change, input: Input::none(), text: None, sequence: 0, value_bytes }
+    }
+
+    /// Takes the new row of a later change.
+    pub(super) fn merge(&mut self, later: &mut Forwarded, max_bytes: usize) {
+        let (Some(own), Some(later)) = (&mut self.change.record, &mut later.record) else { return };
+        if !own.value.is_same_object(&later.value) {
+            swap(&mut own.value, &mut later.value);
+            self.value_bytes = 0;
+            add_size(&own.value, &mut self.value_bytes, max_bytes);
+        }
+        swap(&mut own.headers, &mut later.headers);
+        own.timestamp_ms = later.timestamp_ms;
+    }
+
+    /// Copies `input`, but for the header which every record of a repartition topic has.
+    pub(super) fn set_input(&mut self, input: Option<&Input>) {
+        let own = &mut self.input;
+        let Some(input) = input else {
+            *own = Input::none();
+            return;
+        };
+        if own.topic != input.topic {
+            own.topic.clone_from(&input.topic);
+        }
+        (own.partition, own.offset) = (input.partition, input.offset);
+        own.timestamp_ms = input.timestamp_ms;
+        own.key.clone_from(&input.key);
+        own.value.clone_from(&input.value);
+        own.headers.clear();
+        own.headers
+            .extend(input.headers.iter().filter(|(name, _)| *name != ORIGIN_HEADER).cloned());
+    }
+
+    pub(in crate::task) fn json(&mut self) -> Option<JsonText> {
+        let text = self.text.take()?;
+        Some(JsonText { value: self.change.record.as_ref()?.value.clone(), text })
+    }
+}

@@ -1,0 +1,55 @@
+//! What the cache needs to know of keys and values.
+
+use crate::Value;
+
+/// Appends bytes that no other key has.
+pub(super) fn write_key(key: &Value, out: &mut Vec<u8>) {
+    let mut head = |tag: u8, number: u64| {
+        out.push(tag);
+        out.extend(number.to_le_bytes());
+    };
+    match key {
+        Value::Null => head(0, 0),
+        Value::Bool(value) => head(1, u64::from(*value)),
+        Value::Int(value) => head(2, value.cast_unsigned()),
+        Value::Double(value) => head(3, value.to_bits()),
+        Value::Bytes(bytes) => {
+            head(4, bytes.len() as u64);
+            out.extend_from_slice(bytes);
+        }
+        Value::List(elements) => {
+            head(5, elements.len() as u64);
+            elements.iter().for_each(|element| write_key(element, out));
+        }
+        Value::Map(map) => {
+            head(6, map.len() as u64);
+            for (name, value) in map.iter() {
+                out.extend(name.len().to_le_bytes());
+                out.extend_from_slice(name.as_bytes());
+                write_key(value, out);
+            }
+        }
+        Value::String(text) => {
+            head(7 + text.kind() as u8, text.len() as u64);
+            out.extend_from_slice(text.as_bytes());
+        }
+    }
+}
+
+/// Adds about what a value takes in memory to `bytes`, until that is above `most`: a value may refer to one part very often.
+pub(super) fn add_size(value: &Value, bytes: &mut usize, most: usize) {
+    let mut add_part = |name: usize, part: &Value| {
+        *bytes += name + size_of::<Value>();
+        add_size(part, bytes, most);
+        *bytes <= most
+    };
+    match value {
+        Value::List(elements) => _ = elements.iter().all(|element| add_part(0, element)),
+        Value::Map(map) => {
+            _ = map.iter().all(|(name, part)| add_part(size_of_val(name) + name.len(), part));
+        }
+        Value::String(text) => *bytes += text.len(),
+        Value::Bytes(own) => *bytes += own.len(),
+        Value::Null | Value::Bool(_) | Value::Int(_) | Value::Double(_) => {}
+    }
+}

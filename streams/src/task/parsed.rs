@@ -1,0 +1,95 @@
+//! The values of JSON rows that a task has read lately, so that it need not parse a row for each record, nor write one that has stayed
+//! as it was.
+
+use crate::{Format, FormatError, Serde, Value};
+use bytes::Bytes;
+use std::hash::BuildHasher;
+
+/// A row has one place, which its store and key decide. It replaces the row that is there.
+const PLACES: usize = 256;
+/// A value takes several times the memory of its text.
+const MAX_TEXT_BYTES: usize = 1024;
+
+/// A store, as an index into the task's, and a key in it.
+type RowId<'a> = (usize, &'a [u8]);
+
+/// Texts with their values. It is never outdated, since a value is returned only for the text that it was read from.
+#[derive(Debug, Default)]
+pub(super) struct Parsed(Vec<Option<(Bytes, Value)>>);
+
+fn place(row: RowId<'_>) -> usize {
+    foldhash::fast::FixedState::default().hash_one(row) as usize % PLACES
+}
+
+impl Parsed {
+    /// What `format` reads of `text`.
+    pub(super) fn read(
+        &mut self,
+        format: &Format,
+        row: RowId<'_>,
+        text: &Bytes,
+    ) -> Result<Value, FormatError> {
+        if format.serde() != Serde::Json || text.len() > MAX_TEXT_BYTES {
+            return format.read(Some(text));
+        }
+        self.0.resize(PLACES, None);
+        let Some(known) = self.0.get_mut(place(row)) else { return format.read(Some(text)) };
+        if let Some((_, value)) = known.as_ref().filter(|(known, _)| known == text) {
+            return Ok(value.clone());
+        }
+        let value = format.read(Some(text))?;
+        *known = Some((text.clone(), value.clone()));
+        Ok(value)
+    }
+
+    /// The text of `value`, if that is the very list or map which was read of this row.
+    pub(super) fn text_of(&self, format: &Format, row: RowId<'_>, value: &Value) -> Option<Bytes> {
+        if format.serde() != Serde::Json {
+            return None;
+        }
+        let (text, known) = self.0.get(place(row))?.as_ref()?;
+        (known.is_same_object(value) && !has_double(value)).then(|| text.clone())
+    }
+}
+
+/// A double may be written with other digits than it was read from, and no result may depend on which rows are remembered.
+fn has_double(value: &Value) -> bool {
+    match value {
+        Value::Double(_) => true,
+        Value::List(elements) => elements.iter().any(has_double),
+        Value::Map(map) => map.values().any(has_double),
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ROW: RowId<'static> = (0, b"key");
+
+    fn read(parsed: &mut Parsed, text: &str) -> Value {
+        parsed.read(&Serde::Json.into(), ROW, &Bytes::copy_from_slice(text.as_bytes())).unwrap()
+    }
+
+    #[test]
+    fn a_short_row_is_parsed_again_only_when_its_text_has_changed() {
+        let mut parsed = Parsed::default();
+        let first = read(&mut parsed, "[1]");
+        assert!(read(&mut parsed, "[1]").is_same_object(&first));
+        assert_eq!(read(&mut parsed, "[2]"), Value::list(vec![2.into()]));
+        let long = format!("[{}]", " ".repeat(MAX_TEXT_BYTES));
+        assert!(!read(&mut parsed, &long).is_same_object(&read(&mut parsed, &long)));
+    }
+
+    #[test]
+    fn only_the_value_that_was_read_has_its_text_and_only_without_doubles() {
+        let (mut parsed, json) = (Parsed::default(), Serde::Json.into());
+        let value = read(&mut parsed, "[1]");
+        assert_eq!(parsed.text_of(&json, ROW, &value).unwrap(), "[1]");
+        assert_eq!(parsed.text_of(&json, ROW, &Value::list(vec![2.into()])), None);
+        assert_eq!(parsed.text_of(&Serde::String.into(), ROW, &value), None);
+        let value = read(&mut parsed, r#"[{"a":1.5}]"#);
+        assert_eq!(parsed.text_of(&json, ROW, &value), None);
+    }
+}
