@@ -10,7 +10,7 @@
 //! * `transforms`: the transformations that a connector names; `providers`: the values that it refers to.
 //! * [`plugins`]: which of these a worker has, by Kafka's names.
 //! * [`herder`]: which connectors and tasks there are: a state machine, and what carries out its commands.
-//! * [`runtime`]: runs one task.
+//! * [`runtime`]: runs one task. `released`: runs one for a program that listens on the executor's channel.
 //! * [`kafka`]: the config, offset and status topic, in Kafka Connect's own formats.
 //! * [`loggers`]: the levels of the process's loggers.
 //! * [`rest`]: the REST API of Kafka Connect 4.x.
@@ -39,6 +39,7 @@ mod membership;
 mod metrics;
 pub mod plugins;
 mod providers;
+mod released;
 pub mod rest;
 pub mod runtime;
 pub mod standalone;
@@ -47,7 +48,5 @@ mod transforms;
 pub mod worker;
 
 pub use connect_api as api;
-// The item of the channel that tasks report to. All that `runtime` knows of it is `From<TaskEvent>`.
-use herder::executor::Message;
 pub use herder::{Herder, HerderError, Idle};
 pub use worker::{StartError, Worker, WorkerConfig, WorkerHandle};

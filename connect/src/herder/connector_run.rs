@@ -58,11 +58,12 @@ pub fn run_connector(
                     let name = name.clone();
                     let again =
                         ConfigRecord::Restart { name, include_tasks: false, only_failed: true };
-                    restart_later(
-                        &run.events,
-                        Message::Event(Event::Config(again)),
-                        CancellationToken::new(),
-                    );
+                    let events = run.events.clone();
+                    let restart = async move {
+                        // The worker may be gone.
+                        let _ = events.send(Message::Event(Event::Config(again))).await;
+                    };
+                    restart_later(restart, CancellationToken::new());
                 }
                 Event::ConnectorFailed { name, epoch, trace: trace(&error) }
             }

@@ -1,8 +1,20 @@
 //! Turns what tasks report into events of the herder's machine.
 
+use futures_util::future::BoxFuture;
+use tokio::sync::mpsc;
+
 use super::executor::Message;
 use super::machine::Event;
-use crate::runtime::event::TaskEvent;
+use crate::runtime::event::{TaskEvent, TaskListener};
+
+impl TaskListener for mpsc::Sender<Message> {
+    fn report(&self, event: TaskEvent) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            // Nobody listens any more only when the worker is gone, and then nobody needs to know.
+            let _ = self.send(event.into()).await;
+        })
+    }
+}
 
 impl From<TaskEvent> for Message {
     fn from(event: TaskEvent) -> Message {

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
+
 use crate::config::Config;
 use connect_group::TaskId;
 
@@ -22,6 +24,12 @@ pub struct TopicUse {
     pub connector: String,
     pub task: u32,
     pub discovered_ms: i64,
+}
+
+/// Takes what tasks report.
+pub trait TaskListener: std::fmt::Debug + Send + Sync {
+    /// Returns once the event is queued behind the earlier ones, or nobody listens any more.
+    fn report(&self, event: TaskEvent) -> BoxFuture<'_, ()>;
 }
 
 /// What a task reports.

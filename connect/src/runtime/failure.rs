@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use crate::api::ConnectError;
@@ -38,17 +37,14 @@ pub(crate) fn trace(error: &ConnectError) -> String {
 
 /// Has something that failed started again, such as a connector whose database is not up yet. Cancelling `timer` calls that off;
 /// it is cancelled, too, when the time is over.
-pub(crate) fn restart_later<M: Send + 'static>(
-    events: &mpsc::Sender<M>,
-    restart: M,
+pub(crate) fn restart_later(
+    restart: impl Future<Output = ()> + Send + 'static,
     timer: CancellationToken,
 ) {
-    let events = events.clone();
     tokio::spawn(async move {
         if timer.run_until_cancelled(tokio::time::sleep(RESTART_DELAY)).await.is_some() {
             timer.cancel();
-            // The worker may be gone.
-            let _ = events.send(restart).await;
+            restart.await;
         }
     });
 }
@@ -64,15 +60,16 @@ pub fn panic_message(panic: &(dyn std::any::Any + Send)) -> &str {
 
 #[cfg(test)]
 mod tests {
+    use tokio::sync::mpsc;
+
     use super::*;
 
     #[tokio::test]
     async fn a_restart_that_is_called_off_does_not_come() {
         let (events, mut sent) = mpsc::channel(1);
         let timer = CancellationToken::new();
-        restart_later(&events, (), timer.clone());
+        restart_later(async move { events.send(()).await.unwrap() }, timer.clone());
         timer.cancel();
-        drop(events);
         assert!(sent.recv().await.is_none());
     }
 }

@@ -1,6 +1,6 @@
 //! What runs the tasks: one tokio task each, watched over by [`task::supervise_for`]. It knows nothing of the herder.
 //!
-//! * [`event`], [`reporter`], [`owner`]: what a task reports, and what it asks its worker.
+//! * [`event`], [`reporting`], [`owner`]: what a task reports, and what it asks its worker.
 //! * [`source_task`], [`committer`]: poll → transform → convert → produce → commit.
 //! * `exactly_once`, [`fencing`]: the same in transactions. [`source_offsets`]: where a source's offsets are.
 //! * [`sink_task`]: consume → convert → transform → put → flush → commit; `subscription`: of which topics.
@@ -26,7 +26,7 @@ pub mod overrides;
 pub mod owner;
 mod pending_offsets;
 pub mod progress;
-pub mod reporter;
+pub mod reporting;
 pub(crate) mod settings;
 pub(crate) mod shared;
 pub mod sink_task;
@@ -39,3 +39,5 @@ mod supervision;
 pub mod task;
 pub mod tolerance;
 pub mod topic_creation;
+
+pub use crate::released::reporter;

@@ -24,13 +24,14 @@ use self::buffer::ConsumerBuffer;
 use self::errant::Errant;
 use self::state::SinkState;
 use super::conversion::SinkConversion;
-use super::reporter::Reporter;
+use super::reporting::Reporter;
 use super::subscription::Pattern;
 use super::supervision::Supervision;
 use super::tolerance::{ErrorHandler, Stage};
 use crate::api::{ConnectError, ConnectorContext, SinkOffsets, SinkTask, SinkTaskContext};
 use crate::config::Config;
 use crate::providers::Hidden;
+pub use crate::released::SinkRun;
 use crate::transforms::Chain;
 
 /// The consumer group of a sink's tasks.
@@ -38,8 +39,8 @@ pub fn group_id(connector: &str) -> String {
     format!("connect-{connector}")
 }
 
-/// Everything that a sink task runs with.
-pub struct SinkRun {
+/// Everything that a sink task runs with. It reports through `R`.
+pub struct SinkParts<R> {
     pub task: Box<dyn SinkTask>,
     pub config: Arc<Config>,
     pub connector: ConnectorContext,
@@ -49,28 +50,46 @@ pub struct SinkRun {
     pub client: Client,
     pub consumer: ConsumerConfig,
     pub flush_interval: Duration,
-    pub reporter: Reporter,
+    pub reporter: R,
     pub paused: watch::Receiver<bool>,
     pub stop: CancellationToken,
 }
 
-impl std::fmt::Debug for SinkRun {
+/// A sink task as the runtime runs it.
+pub(super) type SinkLoop = SinkParts<Reporter>;
+
+impl<R> std::fmt::Debug for SinkParts<R> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "SinkRun({})", self.errors.id)
     }
 }
 
-impl SinkRun {
+impl<R: Into<Reporter>> SinkParts<R> {
     /// Runs until it is stopped or fails; then flushes and commits what was put.
     ///
     /// # Errors
     /// What made the task fail.
     pub async fn run(self) -> Result<(), ConnectError> {
-        let supervision = Supervision::alone(Arc::default());
-        self.run_with(Chain::default(), None, supervision).await
+        let run = SinkLoop {
+            task: self.task,
+            config: self.config,
+            connector: self.connector,
+            topics: self.topics,
+            conversion: self.conversion,
+            errors: self.errors,
+            client: self.client,
+            consumer: self.consumer,
+            flush_interval: self.flush_interval,
+            reporter: self.reporter.into(),
+            paused: self.paused,
+            stop: self.stop,
+        };
+        run.run_with(Chain::default(), None, Supervision::alone(Arc::default())).await
     }
+}
 
-    /// As [`SinkRun::run`], with transformations, and with a pattern instead of `topics`.
+impl SinkLoop {
+    /// As [`SinkParts::run`], with transformations, and with a pattern instead of `topics`.
     pub(super) async fn run_with(
         mut self,
         chain: Chain,

@@ -21,17 +21,18 @@ use self::pipeline::Pipeline;
 use self::polling::Polling;
 use super::conversion::SourceConversion;
 use super::progress::Progress;
-use super::reporter::Reporter;
+use super::reporting::Reporter;
 use super::supervision::Supervision;
 use super::tolerance::ErrorHandler;
 use super::topic_creation::TopicCreation;
 use crate::api::{ConnectError, SourceTask, SourceTaskContext};
 use crate::config::Config;
 use crate::kafka::OffsetStore;
+pub use crate::released::SourceRun;
 use crate::transforms::Chain;
 
-/// Everything that a source task runs with.
-pub struct SourceRun {
+/// Everything that a source task runs with. It reports through `R`.
+pub struct SourceParts<R> {
     pub task: Box<dyn SourceTask>,
     pub config: Arc<Config>,
     pub context: SourceTaskContext,
@@ -42,18 +43,18 @@ pub struct SourceRun {
     pub offsets: OffsetStore,
     pub flush_interval: Duration,
     pub progress: Arc<Progress>,
-    pub reporter: Reporter,
+    pub reporter: R,
     pub paused: watch::Receiver<bool>,
     pub stop: CancellationToken,
 }
 
-impl std::fmt::Debug for SourceRun {
+impl<R> std::fmt::Debug for SourceParts<R> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "SourceRun({})", self.errors.id)
     }
 }
 
-impl SourceRun {
+impl<R: Into<Reporter>> SourceParts<R> {
     /// Runs until it is stopped or fails; then waits for all acknowledgements, and commits.
     ///
     /// # Errors
@@ -69,7 +70,7 @@ impl SourceRun {
             offsets: self.offsets,
             errors: self.errors,
             pipeline,
-            reporter: self.reporter,
+            reporter: self.reporter.into(),
             supervision,
             paused: self.paused,
             stop: self.stop,

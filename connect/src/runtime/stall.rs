@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::progress::Progress;
-use super::reporter::Reporter;
+use super::reporting::Reporter;
 
 /// So many times within the timeout a task is looked at.
 const SAMPLES_PER_TIMEOUT: u32 = 10;

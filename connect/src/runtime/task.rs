@@ -10,24 +10,24 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::watch;
 use tokio::task::JoinError;
 use tokio_util::sync::CancellationToken;
 
 use self::setup::Setup;
-use super::event::{Epoch, TaskEvent, TaskSpec};
+use super::event::{Epoch, TaskEvent, TaskListener, TaskSpec};
 use super::failure::{overdue, panic_message, restart_later, trace, wait};
 use super::keys::full_def;
-use super::owner::{OnlyWorker, TaskOwner};
+use super::owner::TaskOwner;
 use super::progress::Progress;
-use super::reporter::Reporter;
+use super::reporting::Reporter;
 use super::shared::Shared;
 use super::stall::{self, Step};
 use super::supervision::Supervision;
-use crate::Message;
 use crate::api::ConnectError;
 use crate::config::connector::{CONNECTOR_CLASS, OFFSETS_TOPIC};
 use crate::plugins::AnyConnector;
+pub use crate::released::{TaskStart, supervise};
 use connect_group::TaskId;
 
 /// How long a task that may not run any more waits to be stopped, so that it is not started again at once.
@@ -35,23 +35,18 @@ const DISOWNED_DELAY: Duration = Duration::from_secs(1);
 
 /// What a task is started with.
 #[derive(Debug)]
-pub struct TaskStart {
+pub struct TaskLaunch {
     pub id: TaskId,
     pub epoch: Epoch,
     pub spec: TaskSpec,
     pub paused: watch::Receiver<bool>,
     pub stop: CancellationToken,
     pub progress: Arc<Progress>,
-    pub events: mpsc::Sender<Message>,
-}
-
-/// As [`supervise_for`], for a task that no other worker can run.
-pub async fn supervise(shared: Arc<Shared>, start: TaskStart) {
-    supervise_for(Arc::new(OnlyWorker), shared, start).await;
+    pub events: Arc<dyn TaskListener>,
 }
 
 /// Runs a task to its end, or for as long as its owner lets it. Whatever it does (fail, panic, not stop), the worker goes on.
-pub async fn supervise_for(owner: Arc<dyn TaskOwner>, shared: Arc<Shared>, start: TaskStart) {
+pub async fn supervise_for(owner: Arc<dyn TaskOwner>, shared: Arc<Shared>, start: TaskLaunch) {
     let (id, epoch) = (start.id.clone(), start.epoch);
     let (stop, events) = (start.stop.clone(), start.events.clone());
     let result = run_watched(owner, shared, start).await;
@@ -64,17 +59,16 @@ pub async fn supervise_for(owner: Arc<dyn TaskOwner>, shared: Arc<Shared>, start
         }
         Ok(Err(error)) => {
             tracing::error!(task = %id, %error, "the task failed");
-            restart = error.is_retriable().then(|| TaskEvent::RestartDue { id: id.clone() }.into());
+            restart = error.is_retriable().then(|| TaskEvent::RestartDue { id: id.clone() });
             TaskEvent::Failed { id, epoch, trace: trace(&error) }
         }
         Err(error) if error.is_cancelled() => TaskEvent::Stopped { id, epoch },
         Err(_) => TaskEvent::Failed { id, epoch, trace: "the task panicked".to_owned() },
     };
-    // Nobody listens any more only when the worker is gone.
-    let _ = events.send(event.into()).await;
+    events.report(event).await;
     // The executor keeps `stop` until it is cancelled, to call off the restart if the task is started before.
     match restart {
-        Some(restart) => restart_later(&events, restart, stop),
+        Some(restart) => restart_later(async move { events.report(restart).await }, stop),
         None => stop.cancel(),
     }
 }
@@ -83,7 +77,7 @@ pub async fn supervise_for(owner: Arc<dyn TaskOwner>, shared: Arc<Shared>, start
 async fn run_watched(
     owner: Arc<dyn TaskOwner>,
     shared: Arc<Shared>,
-    start: TaskStart,
+    start: TaskLaunch,
 ) -> Result<Result<(), ConnectError>, JoinError> {
     let (settings, stop, progress) =
         (&shared.settings, start.stop.clone(), Arc::clone(&start.progress));
@@ -115,7 +109,7 @@ async fn run_watched(
 /// Runs a task with the values that its configurations refer to. None of them is in the error that it ends with.
 async fn run_resolved(
     shared: Arc<Shared>,
-    start: TaskStart,
+    start: TaskLaunch,
     reporter: Reporter,
     supervision: Supervision,
 ) -> Result<(), ConnectError> {
@@ -129,7 +123,7 @@ async fn run_resolved(
     let hidden = connector.hidden.and(&task.hidden);
     let spec = TaskSpec { connector: Arc::new(connector.config), task: Arc::new(task.config) };
     let running =
-        hidden.clone().around(run(&shared, TaskStart { spec, ..start }, reporter, supervision));
+        hidden.clone().around(run(&shared, TaskLaunch { spec, ..start }, reporter, supervision));
     let ended = AssertUnwindSafe(running).catch_unwind().await.unwrap_or_else(|panic| {
         Err(ConnectError::fatal(format!("the task panicked: {}", panic_message(panic.as_ref()))))
     });
@@ -138,7 +132,7 @@ async fn run_resolved(
 
 async fn run(
     shared: &Shared,
-    mut start: TaskStart,
+    mut start: TaskLaunch,
     reporter: Reporter,
     supervision: Supervision,
 ) -> Result<(), ConnectError> {

@@ -5,12 +5,17 @@ use connect::api::{SinkOffsets, Value};
 use connect::connectors::file::journal::JournaledFile;
 use connect::connectors::file::reader::{FileReader, Line, ReadError, Seen};
 use connect::converters::text;
+use connect::herder::TaskId;
 use connect::herder::executor::Message;
 use connect::herder::info::{ConnectorState, TaskState};
 use connect::herder::machine::Event;
 use connect::runtime::committer::Committer;
+use connect::runtime::reporter::Reporter;
+use connect::runtime::sink_task::SinkRun;
 use connect::runtime::source_task::SourceRun;
+use connect::runtime::task::TaskStart;
 use connect::runtime::tolerance::Concerned;
+use tokio::sync::mpsc;
 
 /// Builds a struct anew from exactly these fields.
 macro_rules! has_fields {
@@ -34,6 +39,11 @@ has_fields!(
     SourceRun: task, config, context, conversion, errors, producer, topic_creation, offsets,
     flush_interval, progress, reporter, paused, stop
 );
+has_fields!(
+    SinkRun: task, config, connector, topics, conversion, errors, client, consumer, flush_interval,
+    reporter, paused, stop
+);
+has_fields!(TaskStart: id, epoch, spec, paused, stop, progress, events);
 has_variants!(Message: Event, Barrier);
 has_variants!(
     Event: Config, Status, Replayed, ConnectorRunning, ConnectorFailed, ConnectorStopped,
@@ -44,6 +54,20 @@ has_variants!(ReadError: Io, NotAFile, LineTooLong);
 has_variants!(Seen: More, End, Missing);
 
 const _: fn(&mut JournaledFile, &SinkOffsets) = JournaledFile::committed;
+const _: fn(TaskStart) -> mpsc::Sender<Message> = |start| start.events;
+const _: fn(SourceRun) -> mpsc::Sender<Message> = |run| run.reporter.events;
+const _: fn(SinkRun) -> mpsc::Sender<Message> = |run| run.reporter.events;
+
+#[tokio::test]
+async fn a_reporter_sends_each_note_once_to_the_executors_channel() {
+    let (events, mut sent) = mpsc::channel(9);
+    let mut reporter = Reporter::new(TaskId::new("a", 0), 1, events, true);
+    reporter.epoch = 2;
+    reporter.note(Some("waits".to_owned())).await;
+    reporter.note(Some("waits".to_owned())).await;
+    assert!(matches!(sent.try_recv(), Ok(Message::Event(Event::TaskNote { epoch: 2, .. }))));
+    assert!(sent.try_recv().is_err());
+}
 
 #[test]
 fn a_file_is_followed_from_a_position() {

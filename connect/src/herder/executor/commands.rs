@@ -10,8 +10,9 @@ use crate::herder::cluster::Owner;
 use crate::herder::connector_run::run_connector;
 use crate::herder::machine::{Command, Event};
 use crate::herder::status_record::StatusRecord;
+use crate::runtime::owner::OnlyWorker;
 use crate::runtime::progress::Progress;
-use crate::runtime::task::{TaskStart, supervise, supervise_for};
+use crate::runtime::task::{TaskLaunch, supervise_for};
 
 impl Executor {
     pub(super) fn forget_ended(&mut self, event: &Event) {
@@ -62,13 +63,13 @@ impl Executor {
                 let progress = Arc::new(Progress::default());
                 self.progress.lock().insert(id.clone(), Arc::clone(&progress));
                 self.tasks.insert(id.clone(), TaskHandle { epoch, stop: stop.clone(), paused });
-                let events = self.events.clone();
-                let start = TaskStart { id, epoch, spec, paused: pauses, stop, progress, events };
+                let events = Arc::new(self.events.clone());
+                let start = TaskLaunch { id, epoch, spec, paused: pauses, stop, progress, events };
                 let shared = Arc::clone(&self.shared);
                 match self.worker.as_ref().map(|worker| Owner::new(worker, &start.id, &start.spec))
                 {
                     Some(owner) => tokio::spawn(supervise_for(Arc::new(owner), shared, start)),
-                    None => tokio::spawn(supervise(shared, start)),
+                    None => tokio::spawn(supervise_for(Arc::new(OnlyWorker), shared, start)),
                 };
             }
             Command::StopTask { id, epoch } => {

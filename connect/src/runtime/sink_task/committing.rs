@@ -1,11 +1,11 @@
 //! Flushes a sink task and commits its offsets.
 
-use super::SinkRun;
+use super::SinkLoop;
 use super::state::SinkState;
 use crate::api::{ConnectError, SinkOffsets};
 use crate::runtime::stall::Step;
 
-impl SinkRun {
+impl SinkLoop {
     /// Lets the task flush. Returns the offsets that may be committed.
     pub(super) async fn flush(&mut self, at: &mut SinkState) -> Result<SinkOffsets, ConnectError> {
         at.supervision.progress.begin(Step::Flush);

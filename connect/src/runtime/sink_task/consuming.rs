@@ -5,7 +5,7 @@ use std::time::Duration;
 use client::{ConsumeError, ConsumerRecord};
 use tokio::time::Instant;
 
-use super::SinkRun;
+use super::SinkLoop;
 use super::state::SinkState;
 use crate::api::ConnectError;
 use crate::runtime::failure::{BACK_OFF, wait};
@@ -14,7 +14,7 @@ use crate::runtime::stall::Step;
 /// Longest wait for records before the task looks whether a commit or a new subscription is due.
 const POLL: Duration = Duration::from_secs(1);
 
-impl SinkRun {
+impl SinkLoop {
     /// Subscribes anew when other topics match the pattern.
     async fn follow_pattern(&mut self, at: &mut SinkState) -> Result<(), ConnectError> {
         let Some(pattern) = &mut at.pattern else { return Ok(()) };

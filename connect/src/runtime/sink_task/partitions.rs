@@ -1,17 +1,17 @@
 //! Which partitions a sink task has.
 //!
-//! They change only inside [`SinkRun::rebalance`] and [`SinkRun::follow_topics`]: what was put is flushed before partitions
+//! They change only inside [`SinkLoop::rebalance`] and [`SinkLoop::follow_topics`]: what was put is flushed before partitions
 //! are given up, and nothing of a new partition is put before the task has said where to begin.
 
 use client::{CommitError, ConsumerRecord, RebalanceEvent, TopicPartition};
 
-use super::SinkRun;
+use super::SinkLoop;
 use super::state::SinkState;
 use crate::api::{ConnectError, OpenedPartition};
 use crate::runtime::failure::{BACK_OFF, wait};
 use crate::runtime::stall::Step;
 
-impl SinkRun {
+impl SinkLoop {
     /// Follows a rebalance. Returns the partitions that begin elsewhere than at the committed offset.
     pub(super) async fn rebalance(
         &mut self,

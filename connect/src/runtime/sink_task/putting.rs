@@ -2,13 +2,13 @@
 
 use client::ConsumerRecord;
 
-use super::SinkRun;
+use super::SinkLoop;
 use super::state::{SinkState, same_partition};
 use crate::api::{ConnectError, SinkOffsets, SinkRecord};
 use crate::providers::Hidden;
 use crate::runtime::stall::Step;
 
-impl SinkRun {
+impl SinkLoop {
     pub(super) async fn deliver(
         &mut self,
         at: &mut SinkState,

@@ -12,7 +12,7 @@ use crate::providers::Hidden;
 use crate::runtime::conversion::SourceConversion;
 use crate::runtime::dead_letters::DeadLetters;
 use crate::runtime::letter::Letter;
-use crate::runtime::reporter::Reporter;
+use crate::runtime::reporting::Reporter;
 use crate::runtime::tolerance::Incident;
 use crate::runtime::topic_creation::TopicCreation;
 use crate::transforms::Chain;

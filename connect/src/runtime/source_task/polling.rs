@@ -11,7 +11,7 @@ use crate::config::Config;
 use crate::kafka::OffsetStore;
 use crate::providers::Hidden;
 use crate::runtime::failure::{BACK_OFF, wait};
-use crate::runtime::reporter::Reporter;
+use crate::runtime::reporting::Reporter;
 use crate::runtime::stall::Step;
 use crate::runtime::supervision::Supervision;
 use crate::runtime::tolerance::ErrorHandler;

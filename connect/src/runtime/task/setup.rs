@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use client::{Producer, ProducerConfig};
 
-use super::TaskStart;
+use super::TaskLaunch;
 use crate::api::{ConnectError, ConnectorContext};
 use crate::config::connector::{DLQ_CONTEXT_HEADERS, DLQ_REPLICATION_FACTOR, DLQ_TOPIC};
 use crate::config::{Config, ConfigProblem, Parsed};
@@ -13,7 +13,7 @@ use crate::runtime::conversion::Classes;
 use crate::runtime::converters::Converters;
 use crate::runtime::dead_letters::DeadLetters;
 use crate::runtime::overrides;
-use crate::runtime::reporter::Reporter;
+use crate::runtime::reporting::Reporter;
 use crate::runtime::shared::Shared;
 use crate::runtime::supervision::Supervision;
 use crate::runtime::tolerance::{ErrorHandler, ErrorPolicy};
@@ -22,7 +22,7 @@ use crate::transforms::Chain;
 /// A task that is about to run. The references in its configurations are resolved.
 pub(super) struct Setup<'a> {
     pub(super) shared: &'a Shared,
-    pub(super) start: TaskStart,
+    pub(super) start: TaskLaunch,
     /// What the connector's configuration says.
     pub(super) parsed: Parsed,
     pub(super) reporter: Reporter,

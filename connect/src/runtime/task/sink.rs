@@ -8,7 +8,7 @@ use crate::config::ConfigProblem;
 use crate::config::connector::TOPICS;
 use crate::runtime::conversion::SinkConversion;
 use crate::runtime::overrides;
-use crate::runtime::sink_task::{SinkRun, group_id};
+use crate::runtime::sink_task::{SinkLoop, group_id};
 use crate::runtime::subscription;
 use crate::runtime::tolerance::ErrorPolicy;
 
@@ -30,7 +30,7 @@ impl Setup<'_> {
         let mut consumer = overrides::consumer(&settings.properties, self.connector_config())
             .map_err(ConfigProblem::first)?;
         consumer.group_id = Some(group_id(&self.start.id.connector));
-        let run = SinkRun {
+        let run = SinkLoop {
             task: sink.task(),
             connector: self.context(),
             config: self.start.spec.task,

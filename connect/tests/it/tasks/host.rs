@@ -12,7 +12,7 @@ use connect::herder::machine::{Event, TaskSpec};
 use connect::kafka::{OffsetStore, TopicSpec};
 use connect::runtime::owner::TaskOwner;
 use connect::runtime::progress::Progress;
-use connect::runtime::task::{TaskStart, supervise_for};
+use connect::runtime::task::{TaskLaunch, supervise_for};
 use futures_util::future::BoxFuture;
 use serde_json::Value;
 use tokio::sync::{mpsc, watch};
@@ -58,17 +58,18 @@ impl Host {
         let mut config: Config = serde_json::from_value(config.clone()).unwrap();
         config.insert("name".into(), NAME.into());
         let spec = TaskSpec { connector: Arc::new(config.clone()), task: Arc::new(config) };
-        let ((events, reported), (pause, paused)) = (mpsc::channel(100), watch::channel(false));
+        let ((events, reported), (pause, paused)) =
+            (mpsc::channel::<Message>(100), watch::channel(false));
         let (stop, progress, owner) = (CancellationToken::new(), Arc::default(), Arc::new(owner));
         let id = TaskId::new(NAME, 0);
-        let start = TaskStart {
+        let start = TaskLaunch {
             id,
             epoch: 1,
             spec,
             paused,
             stop: stop.clone(),
             progress: Arc::clone(&progress),
-            events,
+            events: Arc::new(events),
         };
         tokio::spawn(supervise_for(owner.clone(), Arc::clone(&self.shared), start));
         Task { owner, stop, progress, reported, pause }

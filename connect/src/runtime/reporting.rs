@@ -1,29 +1,28 @@
-//! What a running task reports to the herder.
+//! What a running task reports to its listener.
 
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use tokio::sync::{Mutex, mpsc};
+use tokio::sync::Mutex;
 
-use super::event::{Epoch, TaskEvent, TopicUse};
-use crate::Message;
+use super::event::{Epoch, TaskEvent, TaskListener, TopicUse};
 use crate::providers::Hidden;
 use connect_group::TaskId;
 
 /// Reports of one run of a task.
 #[derive(Clone, Debug)]
 pub struct Reporter {
-    pub id: TaskId,
-    pub epoch: Epoch,
-    pub events: mpsc::Sender<Message>,
-    pub topic_tracking: bool,
+    pub(super) id: TaskId,
+    epoch: Epoch,
+    events: Arc<dyn TaskListener>,
+    topic_tracking: bool,
     /// Locked until the event is sent, so that the last event has the last notes.
-    notes: Arc<Mutex<Notes>>,
+    pub(crate) notes: Arc<Mutex<Notes>>,
 }
 
 /// What the status says of a running task.
 #[derive(Debug, Default)]
-struct Notes {
+pub(crate) struct Notes {
     stall: Option<String>,
     letters: Option<String>,
     own: Option<String>,
@@ -33,15 +32,14 @@ impl Reporter {
     pub fn new(
         id: TaskId,
         epoch: Epoch,
-        events: mpsc::Sender<Message>,
+        events: Arc<dyn TaskListener>,
         topic_tracking: bool,
     ) -> Reporter {
         Reporter { id, epoch, events, topic_tracking, notes: Arc::default() }
     }
 
     async fn send(&self, event: TaskEvent) {
-        // Nobody listens any more only when the worker is gone, and then nobody needs to know.
-        let _ = self.events.send(event.into()).await;
+        self.events.report(event).await;
     }
 
     /// The task has started.
