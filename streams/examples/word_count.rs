@@ -1,7 +1,7 @@
 //! WordCount with the DSL: counts the words of the topic `lines` into `word-counts`.
 //!
 //! `cargo run -p streams --example word_count -- 127.0.0.1:9092 ./state`; stop it with Ctrl-C, or kill it: the counts
-//! stay right. Behind the folder it takes `group.protocol=streams` and `processing.guarantee=exactly_once_v2`.
+//! stay right. Behind the folder it takes `group.protocol=streams` and `processing.guarantee=exactly_once_v2` or `=at_least_once`.
 #![allow(clippy::print_stdout, reason = "an example speaks to the person who runs it")]
 
 use std::error::Error;
@@ -37,6 +37,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
             "processing.guarantee=exactly_once_v2" => {
                 topology.with_guarantee(Guarantee::ExactlyOnceV2)
             }
+            "processing.guarantee=at_least_once" => topology.with_guarantee(Guarantee::AtLeastOnce),
             _ => return Err(format!("the setting `{setting}` is not known").into()),
         };
     }

@@ -29,8 +29,9 @@
 //! functions of the record and the state: choose transactions for those that read a clock or draw random numbers. Choose them also to rule
 //! out that a changelog is compacted between a crash and its repair, which can leave wrong rows in it.
 //!
-//! Where no guarantee is chosen, a worker does without transactions if all tasks are repeatable, and uses them otherwise
-//! ([`Topology::initial_guarantee`], [`WorkerHandle::guarantee`]). [`ErrorHandlers`] say what becomes of a record that fails.
+//! Where no guarantee is chosen, a worker uses transactions if the app has state or a task that is not repeatable. For state alone it does
+//! without them while the brokers have none, or a worker of release 0.1 is in the group ([`WorkerHandle::guarantee`]). [`ErrorHandlers`] say
+//! what becomes of a record that fails.
 //!
 //! Because positions live with the state, resetting the group's offsets does not process input again: a [`Reset`] does.
 

@@ -9,6 +9,7 @@ mod offsets;
 mod quorum;
 mod streams_group;
 mod topics;
+mod transactions;
 
 use protocol::Request;
 

@@ -31,7 +31,11 @@ impl Client {
         }
     }
 
-    async fn find_coordinator(&self, kind: Coordinated, id: &str) -> Result<i32, ClientError> {
+    pub(crate) async fn find_coordinator(
+        &self,
+        kind: Coordinated,
+        id: &str,
+    ) -> Result<i32, ClientError> {
         let connection = self.any_connection().await?;
         let version = connection.version(protocol::ApiKey::FindCoordinator).unwrap_or(0);
         let (key, key_type) = (Str::copy(id), kind as i8);

@@ -96,6 +96,7 @@ impl World {
             // What a worker of release 0.1 finds at the end of a changelog must be the end.
             setup if setup.is_mixed => 200,
             setup if setup.has(Bug::CompactsUnfinished) => COMPACTION_MS,
+            setup if setup.has_transactions() && self.shared.one_in(6) => COMPACTION_MS,
             _ => self.shared.draw(0..100),
         }
     }

@@ -1,7 +1,6 @@
 //! Carries out the steps of a commit.
 
 use super::error::SessionError;
-use super::plan::Plan;
 use super::session::Session;
 use super::thread::StreamThread;
 use crate::task::{Committer, Step};
@@ -59,7 +58,7 @@ impl StreamThread {
         }
         if guarantee == Guarantee::ExactlyOnceV2 {
             self.note_commit(session);
-            self.purge(session);
+            self.note_offsets(session);
             session.uncommitted.clear();
         }
         Ok(())
@@ -72,9 +71,6 @@ impl StreamThread {
         }
         self.show_positions(session);
         self.workshop.board.committed();
-        let mut unread = session.consumer.assignment();
-        unread.retain(|id| !session.processed.contains_key(id));
-        self.carried.lock().new_topics.committed(unread);
         session.dead_letters.committed();
     }
 
@@ -95,30 +91,18 @@ impl StreamThread {
         }
         let offsets: Vec<_> = offsets.into_iter().collect();
         self.workshop.wait(session.sender.send_offsets(&offsets, &group))??;
-        self.check_topic_ids(&session.plan, &offsets)
+        // A transaction names the topics of its offsets and cannot give their ids. If the names still belong to the topics of the plan
+        // after the group has taken the offsets, it has taken them for those topics.
+        let topics = offsets.into_iter().map(|(id, _)| id.topic);
+        let missing = self.workshop.check_topic_ids(&session.plan, topics)?;
+        missing.map_or(Ok(()), |error| Err(ClientError::Api(error).into()))
     }
 
-    /// A transaction names the topics of its offsets and cannot give their ids. If the names still belong to the topics of the plan
-    /// after the group has taken the offsets, it has taken them for those topics.
-    fn check_topic_ids(
-        &self,
-        plan: &Plan,
-        offsets: &[(TopicPartition, i64)],
-    ) -> Result<(), SessionError> {
-        let mut names: Vec<String> = offsets.iter().map(|(id, _)| id.topic.to_string()).collect();
-        names.dedup();
-        for topic in self.workshop.wait(self.workshop.admin.describe_topics(&names))?? {
-            if let Some(error) = topic.error {
-                return Err(ClientError::Api(error).into());
-            }
-            if plan.topic_ids.get(topic.name.as_str()) != Some(&topic.topic_id) {
-                return Err(SessionError::TopicReplaced(topic.name.into()));
-            }
+    /// The group has taken the offsets that were uncommitted.
+    fn note_offsets(&self, session: &mut Session) {
+        for id in session.uncommitted.keys() {
+            self.carried.lock().new_topics.committed(id, session.plan.topic_id(&id.topic));
         }
-        Ok(())
-    }
-
-    fn purge(&self, session: &mut Session) {
         session.purge.committed(session.uncommitted.iter());
         session.purge.start(&self.workshop.runtime, &self.workshop.admin);
     }
@@ -130,11 +114,10 @@ impl StreamThread {
             return Ok(());
         }
         // The tasks have read the topics of the plan, and not what may have their names by now.
-        let topic_id = |id: &TopicPartition| session.plan.topic_ids.get(&id.topic).copied();
         let offsets: Vec<(TopicPartition, Uuid, i64)> = session
             .uncommitted
             .iter()
-            .map(|(id, next)| (id.clone(), topic_id(id).unwrap_or(Uuid::ZERO), *next))
+            .map(|(id, next)| (id.clone(), session.plan.topic_id(&id.topic), *next))
             .collect();
         match self.workshop.wait(session.consumer.commit_with_topic_ids(&offsets))? {
             // Whoever is assigned the partitions commits where their state is; a new owner of a stateless task sends
@@ -148,7 +131,7 @@ impl StreamThread {
             }
             other => {
                 other?;
-                self.purge(session);
+                self.note_offsets(session);
             }
         }
         session.uncommitted.clear();

@@ -17,7 +17,7 @@ pub struct WorkerConfig {
     pub state_dir: PathBuf,
     pub topology: Arc<Topology>,
     /// `commit.interval.ms`: the most that is processed again after a crash. With transactions, readers wait so long for results,
-    /// and a minute is the most. [`Topology::default_commit_interval_ms`] suits most apps.
+    /// and a minute is the most; 100 ms in a worker that changes to them by itself. [`Topology::default_commit_interval_ms`] suits most apps.
     pub commit_interval_ms: u64,
     /// Where `/livez`, `/readyz`, `/metrics` and `/status` are served, if they are.
     pub admin_listen: Option<SocketAddr>,

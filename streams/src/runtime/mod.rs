@@ -13,6 +13,7 @@
 //! * `purge`: deletes what was read of repartition topics.
 //! * `results`: what tasks make; `sender`: sends it, by `plain` or `transactions` (`producers` chooses); `deliveries`: whether it arrived; `refusals`: what a transaction must
 //!   leave out; `dead_letters`, `letter`: what cannot be processed; `limits`: how large records may be.
+//! * `guarantee`: when the worker changes to transactions; `topic_ids`, `new_topics`: topics that were deleted and made anew.
 //! * `schemas`: waits for a schema registry.
 //! * `status`, `board`, `admin_http`: what the worker shows of itself; `lag`: how far behind it is.
 //!
@@ -24,7 +25,6 @@ mod admin_http;
 mod assignment;
 mod background;
 mod board;
-mod changelog_ids;
 mod changelogs;
 mod commit;
 mod config;
@@ -34,6 +34,7 @@ mod error;
 mod feed;
 mod globals;
 mod group_topology;
+mod guarantee;
 mod internal_topics;
 mod lag;
 mod letter;
@@ -65,6 +66,7 @@ mod standby;
 mod status;
 mod tasks;
 mod thread;
+mod topic_ids;
 mod transactions;
 mod windowed_keys;
 mod worker;

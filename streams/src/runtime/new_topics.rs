@@ -1,31 +1,29 @@
-//! Inputs that were made anew while they were read: offsets that the group has committed may be the old topics'.
+//! Inputs that were made anew while this worker read them: offsets that it has committed to the group may be the old topics'.
+//!
+//! That holds only for partitions which it has had ever since. Of any other, the group may know how far another worker has read the new topic.
 
 use client::TopicPartition;
-use protocol::Str;
-use std::collections::BTreeSet;
+use protocol::Uuid;
+use std::collections::BTreeMap;
 
-/// The partitions that are read from their beginning, whatever the group says.
+/// For each of the worker's partitions, the id of the topic that its offset in the group belongs to.
 #[derive(Debug, Default)]
-pub(super) struct NewTopics {
-    /// All partitions of these, until the next commit.
-    topics: BTreeSet<Str>,
-    /// Those whose tasks had not started at the last commit.
-    partitions: BTreeSet<TopicPartition>,
-}
+pub(super) struct NewTopics(BTreeMap<TopicPartition, Uuid>);
 
 impl NewTopics {
-    pub(super) fn insert(&mut self, topic: Str) {
-        self.topics.insert(topic);
+    /// The worker begins to read a partition of the topic `topic_id`. Returns whether the group's offset may be of another topic.
+    pub(super) fn begin(&mut self, id: &TopicPartition, topic_id: Uuid) -> bool {
+        *self.0.entry(id.clone()).or_insert(topic_id) != topic_id
     }
 
-    pub(super) fn contains(&self, id: &TopicPartition) -> bool {
-        self.topics.contains(&id.topic) || self.partitions.contains(id)
+    /// The group has taken an offset of the topic `topic_id`.
+    pub(super) fn committed(&mut self, id: &TopicPartition, topic_id: Uuid) {
+        self.0.insert(id.clone(), topic_id);
     }
 
-    /// The worker has committed. From now on the group's offsets count, except for the partitions that are assigned and not read yet.
-    pub(super) fn committed(&mut self, unread: impl IntoIterator<Item = TopicPartition>) {
-        self.partitions = unread.into_iter().filter(|id| self.contains(id)).collect();
-        self.topics.clear();
+    /// Other workers may read all partitions but these.
+    pub(super) fn keep(&mut self, assigned: &[TopicPartition]) {
+        self.0.retain(|id, _| assigned.contains(id));
     }
 }
 
@@ -34,18 +32,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_partition_is_new_until_the_first_commit_of_its_task_whatever_else_is_restored() {
-        let ids = [("new", 0), ("new", 1), ("old", 0)].map(|(t, p)| TopicPartition::new(t, p));
-        let are_new = |new: &NewTopics| ids.each_ref().map(|id| new.contains(id));
-        let mut new = NewTopics::default();
-        new.insert("new".into());
-        assert_eq!(are_new(&new), [true, true, false]);
-        new.committed(ids[1..].to_vec());
-        assert_eq!(are_new(&new), [false, true, false]);
-        // The first task is opened again.
-        new.committed(ids.clone());
-        assert_eq!(are_new(&new), [false, true, false]);
-        new.committed(ids[2..].to_vec());
-        assert_eq!(are_new(&new), [false; 3]);
+    fn a_partition_is_new_until_its_offset_is_committed_or_another_worker_has_had_it() {
+        let ids = [0, 1, 2, 3].map(|partition| TopicPartition::new("lines", partition));
+        let (old, new) = (Uuid([1; 16]), Uuid([2; 16]));
+        let mut topics = NewTopics::default();
+        assert!(ids[..3].iter().all(|id| !topics.begin(id, old)));
+        let are_new = |topics: &mut NewTopics| ids.each_ref().map(|id| topics.begin(id, new));
+        assert_eq!(are_new(&mut topics), [true, true, true, false]);
+        topics.committed(&ids[0], new);
+        topics.keep(&ids[..2]);
+        assert_eq!(are_new(&mut topics), [false, true, false, false]);
     }
 }

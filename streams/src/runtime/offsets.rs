@@ -50,11 +50,15 @@ impl StreamThread {
             }
         }
         let unknown: Vec<(TopicPartition, OffsetSpec)> =
-            of_group.into_iter().chain(new).map(|id| (id, OffsetSpec::Earliest)).collect();
+            of_group.iter().chain(&new).map(|id| (id.clone(), OffsetSpec::Earliest)).collect();
         for (id, listed) in self.workshop.wait(self.workshop.admin.list_offsets(&unknown))? {
             let offset = listed?.offset;
             session.consumer.seek(&id, offset)?;
             self.begin_at(session, &id, offset);
+            if new.contains(&id) {
+                // It replaces what the group may have of the old topic, before another worker gets the partition.
+                session.uncommitted.insert(id, offset);
+            }
         }
         Ok(())
     }
@@ -66,13 +70,11 @@ impl StreamThread {
 
     fn start_of(&self, session: &Session, id: &TopicPartition) -> Start {
         let Some(task) = session.tasks.of_input(id) else { return Start::Group };
-        let is_new = || {
-            task.was_replaced(&id.topic, id.partition)
-                || self.carried.lock().new_topics.contains(id)
-        };
+        let is_new = self.carried.lock().new_topics.begin(id, session.plan.topic_id(&id.topic))
+            || task.was_replaced(&id.topic, id.partition);
         match task.position(&id.topic, id.partition) {
             Some(next) => Start::State(next, task.epoch(&id.topic, id.partition)),
-            None if is_new() => Start::Beginning,
+            None if is_new => Start::Beginning,
             None => Start::Group,
         }
     }

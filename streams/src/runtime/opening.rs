@@ -75,7 +75,7 @@ impl StreamThread {
         if restored.is_empty() {
             return Ok(());
         }
-        self.workshop.check_changelog_ids(&session.plan)?;
+        self.workshop.check_task_topics(&session.plan)?;
         // It must not time out while the offsets of the new tasks are waited for.
         if session.sender.is_in_transaction() {
             self.commit(session)?;

@@ -27,6 +27,13 @@ pub(super) struct Plan {
     pub max_batch_bytes: usize,
 }
 
+impl Plan {
+    /// Zero for a topic that the app does not use.
+    pub(super) fn topic_id(&self, topic: &Str) -> Uuid {
+        self.topic_ids.get(topic).copied().unwrap_or(Uuid::ZERO)
+    }
+}
+
 #[derive(Debug, thiserror::Error)]
 pub(super) enum PlanError {
     #[error(transparent)]

@@ -42,7 +42,9 @@ impl StreamThread {
                         return self.commit(session);
                     }
                     Pause::Commit => self.commit(session)?,
-                    Pause::Transactions => self.change_to_transactions(session)?,
+                    Pause::Transactions => {
+                        self.change_to_transactions(session, "a processor has set a timer")?
+                    }
                 }
             }
         }

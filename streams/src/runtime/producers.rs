@@ -1,10 +1,9 @@
-//! Which guarantee a worker keeps, and the producers for it.
+//! The producers and the commit interval for the guarantee in use.
 
 use super::error::SessionError;
 use super::plain::Plain;
 use super::plan::Plan;
 use super::sender::{Sender, Writer};
-use super::session::Session;
 use super::thread::StreamThread;
 use super::transactions::Transactions;
 use crate::topology::{Guarantee, TRANSACTIONAL_COMMIT_INTERVAL_MS};
@@ -65,18 +64,6 @@ impl StreamThread {
             }
         };
         Ok(Sender::new(writer, changelogs))
-    }
-
-    /// Commits what was done before a timer that needs transactions is due. The tasks go on as they are.
-    pub(super) fn change_to_transactions(&self, session: &mut Session) -> Result<(), SessionError> {
-        let (app, guarantee) = (&self.workshop.application_id, Guarantee::ExactlyOnceV2);
-        tracing::info!(%app, %guarantee, "a processor has set a timer that needs transactions");
-        self.workshop.board.set_guarantee(guarantee);
-        self.workshop.wait(session.sender.flush())??;
-        self.handle_refused(session)?;
-        self.commit(session)?;
-        session.sender = self.new_sender(&session.plan, session.consumer.lease())?;
-        Ok(())
     }
 }
 

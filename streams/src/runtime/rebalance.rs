@@ -25,6 +25,7 @@ impl StreamThread {
                 }
                 RebalanceEvent::Lost(_) => {
                     tracing::warn!("the group has given this worker's partitions away");
+                    self.carried.lock().new_topics.keep(&[]);
                     self.give_up_tasks(session)?;
                     "joining the group again"
                 }
@@ -111,6 +112,8 @@ impl StreamThread {
         if session.tasks.is_empty() {
             self.renew_sender(session)?;
         }
+        self.choose_guarantee(session)?;
+        self.carried.lock().new_topics.keep(assigned);
         let standby =
             session.consumer.standby_tasks().into_iter().filter_map(group_topology::task_id);
         let standby = standby.filter(|id| !wanted.contains_key(id)).collect();

@@ -35,6 +35,7 @@ pub(super) struct Session {
     pub dead_letters: DeadLetters,
     pub purge: Purge,
     pub last_commit: Instant,
+    pub guarantee_checked: Instant,
     /// Up to where each input is processed, or where it begins.
     pub processed: BTreeMap<TopicPartition, i64>,
     /// Those of `processed` that the group may not know yet.
@@ -98,7 +99,7 @@ impl StreamThread {
         if eager || self.is_commit_due(session) {
             self.commit(session)?;
         }
-        Ok(())
+        self.check_guarantee(session)
     }
 
     pub(super) fn is_commit_due(&self, session: &Session) -> bool {

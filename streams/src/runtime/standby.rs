@@ -75,7 +75,7 @@ impl Workshop {
 
     fn follow_once(&self, plan: &Plan, ids: &BTreeSet<TaskId>) -> Result<(), SessionError> {
         let opened = ids.iter().map(|id| self.open_state(plan, *id)).collect::<Result<_, _>>()?;
-        self.check_changelog_ids(plan)?;
+        self.check_task_topics(plan)?;
         let mut tasks = self.begin_reading(opened)?;
         for of in tasks.iter_mut().filter(|of| !of.task.follows_changelogs()) {
             self.read_to_ends(std::slice::from_mut(of))?;

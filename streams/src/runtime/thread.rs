@@ -25,6 +25,8 @@ const FIRST_PAUSE: Duration = Duration::from_millis(500);
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 /// A session that lasted so long begins a new row of pauses.
 const STEADY: Duration = Duration::from_secs(60);
+/// A worker that waits so long for its topics may lose its partitions to others without knowing.
+const ABSENT: Duration = Duration::from_secs(5);
 
 /// What the thread is given.
 #[derive(Debug)]
@@ -55,11 +57,10 @@ impl StreamThread {
     pub(super) fn run(&self) {
         let _entered = self.workshop.runtime.enter();
         let board = &self.workshop.board;
-        let (app, guarantee) = (&self.workshop.application_id, board.guarantee());
-        tracing::info!(%app, %guarantee, "the worker starts");
-        if guarantee == Guarantee::AtLeastOnce && !self.workshop.topology.stores().is_empty() {
-            tracing::info!(%app, "without transactions, state can become wrong if a changelog is compacted between a crash and \
-                the next start; exactly_once_v2 rules that out");
+        let (app, topology) = (&self.workshop.application_id, &self.workshop.topology);
+        tracing::info!(%app, guarantee = %board.guarantee(), "the worker starts");
+        if topology.guarantee() == Some(Guarantee::AtLeastOnce) && !topology.stores().is_empty() {
+            tracing::info!(%app, "under at_least_once, state can become wrong if a changelog is compacted after a crash");
         }
         let mut pause = FIRST_PAUSE;
         while !self.workshop.stop.is_cancelled() {
@@ -95,9 +96,8 @@ impl StreamThread {
         if let SessionError::Replaced(_) = error {
             self.take_other_name();
         }
-        if let SessionError::TopicReplaced(topic) = error {
+        if let SessionError::TopicReplaced(_) = error {
             tracing::warn!(app = %self.workshop.application_id, message);
-            self.carried.lock().new_topics.insert(topic);
             board.set_notice(message.clone());
             board.set_state(WorkerState::Created, Some(message));
             return;
@@ -129,12 +129,16 @@ impl StreamThread {
     fn session(&self) -> Result<(), SessionError> {
         let Workshop { runtime, admin, topology, application_id, board, stop, .. } = &self.workshop;
         board.set_state(WorkerState::Created, Some("looking for the cluster".to_owned()));
+        let began = Instant::now();
         let plan = runtime.block_on(async {
             tokio::select! {
                 () = stop.cancelled() => Err(SessionError::Stopped),
                 plan = plan::prepare(admin, topology, application_id, board) => Ok(plan?),
             }
         })?;
+        if began.elapsed() > ABSENT {
+            self.carried.lock().new_topics.keep(&[]);
+        }
         self.workshop.await_written_schemas()?;
         let globals = self.workshop.open_globals(&plan)?;
         let _answering = self.workshop.answer_queries(&plan)?;
@@ -153,6 +157,7 @@ impl StreamThread {
             dead_letters: DeadLetters::new(topology, application_id),
             purge: Purge::new(topology, application_id),
             last_commit: Instant::now(),
+            guarantee_checked: Instant::now(),
             uncommitted: BTreeMap::new(),
             processed: BTreeMap::new(),
             unreadable: None,

@@ -2,6 +2,7 @@
 
 use super::board::StatusBoard;
 use super::config::{StartError, WorkerConfig};
+use super::guarantee::NAME_SUFFIX;
 use super::status::{StandbyStatus, WorkerState, WorkerStatus};
 use super::thread::StreamThread;
 use super::workshop::Workshop;
@@ -213,7 +214,7 @@ enum OpenError {
 /// whatever it subscribes to now (KIP-345): with other topics it must come as somebody else.
 fn instance_id(application_id: &str, process_id: &str, inputs: &[String]) -> String {
     let topics = crc_fast::crc32_iscsi(inputs.join(",").as_bytes());
-    format!("{application_id}-{process_id}-{topics:08x}")
+    format!("{application_id}-{process_id}-{topics:08x}{NAME_SUFFIX}")
 }
 
 fn process_id(dir: &Path) -> std::io::Result<String> {
@@ -239,7 +240,7 @@ impl WorkerHandle {
         self.board.standbys().tasks
     }
 
-    /// The guarantee in use.
+    /// The guarantee in use, which may change from [`Topology::initial_guarantee`](crate::Topology::initial_guarantee).
     pub fn guarantee(&self) -> Guarantee {
         self.board.guarantee()
     }

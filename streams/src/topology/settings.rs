@@ -16,7 +16,7 @@ const DEFAULT_MAX_RESULT_BYTES: usize = 512 * 1024 * 1024;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Guarantee {
-    /// No transactions: results may be written again after a crash.
+    /// No transactions: results may be written again after a crash, and state may become wrong if a changelog is compacted then.
     AtLeastOnce,
     /// Results, state and input offsets are committed in one transaction.
     ExactlyOnceV2,
@@ -97,8 +97,8 @@ impl Topology {
         self.settings.guarantee
     }
 
-    /// The guarantee that a worker begins with. Where none was chosen, it changes to transactions when a processor sets a timer that
-    /// needs them.
+    /// The guarantee that a worker begins with. Where none was chosen, it changes to transactions before it opens a task if the app has
+    /// state, and when a processor sets a timer that needs them.
     pub fn initial_guarantee(&self) -> Guarantee {
         let needs_transactions = || {
             !self.globals.readers.is_empty() || self.subtopologies.iter().any(needs_transactions)

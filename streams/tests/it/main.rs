@@ -8,6 +8,7 @@ mod engine;
 mod exactly_once;
 mod global;
 mod grown;
+mod guarantee;
 mod handlers;
 mod lost;
 mod outdated;

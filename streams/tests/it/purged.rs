@@ -1,8 +1,9 @@
 //! Repartition topics keep no records that were read.
 
-use crate::support::{Cluster, word_count, words};
+use crate::support::{Cluster, word_count_with, words};
 use client::{OffsetSpec, TopicPartition};
 use std::time::Duration;
+use streams::Guarantee;
 
 const LINES: [&str; 3] = ["Hello Kafka Streams", "All streams lead to Kafka", "Join Kafka Summit"];
 
@@ -25,7 +26,8 @@ async fn records(cluster: &Cluster, topic: &str) -> Vec<(i64, i64)> {
 async fn what_was_read_of_a_repartition_topic_is_deleted() {
     let mut cluster = Cluster::start().await;
     cluster.create(&[("lines", 2), ("word-counts", 2)]).await;
-    let topology = word_count();
+    // No marker of a transaction takes an offset.
+    let topology = word_count_with(|topology| topology.with_guarantee(Guarantee::AtLeastOnce));
     for round in 1..=3 {
         cluster.produce_lines(&LINES).await;
         // The state comes out of the changelog each time.

@@ -96,9 +96,7 @@ impl Process {
     fn start(cluster: &Cluster, state_dir: &Path, guarantee: Guarantee) -> Process {
         let mut command = Command::new(example("word_count"));
         command.arg(cluster.bootstrap()).arg(state_dir).arg("group.protocol=streams");
-        if guarantee == Guarantee::ExactlyOnceV2 {
-            command.arg("processing.guarantee=exactly_once_v2");
-        }
+        command.arg(format!("processing.guarantee={guarantee}"));
         Process(command.stdout(Stdio::null()).spawn().unwrap())
     }
 }

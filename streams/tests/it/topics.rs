@@ -3,7 +3,7 @@
 use crate::support::{Cluster, NEVER_MS, copy, wait_for, word_count, words};
 use client::{OffsetSpec, TopicPartition};
 use std::time::Duration;
-use streams::Guarantee;
+use streams::{Guarantee, WorkerHandle, WorkerState};
 
 /// Returns what is committed of ten old lines, whose topic is replaced before the commit, and twenty new ones.
 async fn copies_of_a_replaced_topic(guarantee: Guarantee) -> Vec<bytes::Bytes> {
@@ -57,5 +57,36 @@ async fn results_for_partitions_that_a_new_output_topic_lacks_are_written_to_tho
     worker.caught_up().await.unwrap();
     assert_eq!(cluster.latest("word-counts").await.0, words(&[&text, &text]));
     worker.shutdown().await;
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_worker_that_was_idle_goes_on_where_another_has_read_a_topic_that_was_created_again() {
+    let cluster = Cluster::start().await;
+    cluster.create(&[("lines", 1), ("copies", 1)]).await;
+    let topology = copy(Guarantee::AtLeastOnce);
+    let dirs = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
+    let mut first = cluster.worker("app", &topology, dirs[0].path()).await;
+    let mut idle = cluster.worker("app", &topology, dirs[1].path()).await;
+    let runs = |worker: &WorkerHandle| {
+        let status = worker.status();
+        (status.state == WorkerState::Running).then_some(status.tasks.len())
+    };
+    wait_for(&first, |_| runs(&first).zip(runs(&idle)).is_some_and(|(a, b)| a + b == 1)).await;
+    if first.status().tasks.is_empty() {
+        std::mem::swap(&mut first, &mut idle);
+    }
+    cluster.produce_lines(&["old"]).await;
+    wait_for(&first, |status| status.emitted == 1).await;
+    cluster.admin.delete_topics(&["lines".to_owned()]).await.unwrap();
+    cluster.create(&[("lines", 1)]).await;
+    cluster.produce_lines(&["new", "new"]).await;
+    wait_for(&first, |status| status.emitted == 3).await;
+    first.shutdown().await;
+    cluster.produce_lines(&["last"]).await;
+    wait_for(&idle, |status| status.emitted > 0).await;
+    idle.shutdown().await;
+    let copies: Vec<_> = cluster.read("copies").await.into_iter().filter_map(|r| r.value).collect();
+    assert_eq!(copies, ["old", "new", "new", "last"]);
     cluster.shutdown().await;
 }

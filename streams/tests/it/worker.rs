@@ -215,8 +215,8 @@ async fn values_are_what_kafka_writes() {
     assert_eq!(counts[0].value.as_deref(), Some(&[0, 0, 0, 0, 0, 0, 0, 1][..]));
     assert!(counts[0].headers.is_empty(), "{:?}", counts[0].headers);
     let changelog = cluster.read("app-counts-changelog").await;
-    // The task's claim comes first; for others it removes a key that is not there.
-    assert_eq!((changelog.len(), &changelog[0].value), (2, &None));
+    // The task's claim comes first; for others it removes a key that is not there. A progress record ends the commit.
+    assert_eq!((changelog.len(), &changelog[0].value), (3, &None));
     assert_eq!(Serde::Long.read(changelog[1].value.as_ref()), Ok(Value::Int(1)));
     worker.shutdown().await;
     cluster.shutdown().await;

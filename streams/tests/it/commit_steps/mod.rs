@@ -1,6 +1,7 @@
 //! A worker's process gets SIGKILL before and after every step of a commit, its state is lost, and the broker restarts: a windowed count,
 //! a join with a table and a join of two streams stay exact. `VLTAVA_ROUNDS` sets how often each step is met.
 
+mod compacted;
 mod model;
 mod proxy;
 mod step;

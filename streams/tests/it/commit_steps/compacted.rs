@@ -1,0 +1,92 @@
+//! An app that has chosen no guarantee dies in the middle of a commit, and its changelog is compacted before anybody restores it.
+
+use super::proxy::{Kill, Moment, Process, Proxy};
+use super::step::Step;
+use super::{PATIENCE, PAUSE};
+use crate::crash::spawn_example;
+use crate::support::{Cluster, word_count, words};
+use client::{
+    AutoOffsetReset, ConfigOp, Consumer, ConsumerConfig, OffsetSpec, ProducerConfig,
+    TopicPartition, TransactionConfig, TransactionalProducer,
+};
+use std::collections::BTreeSet;
+use std::path::Path;
+use tokio::time::{sleep, timeout};
+
+const APP: &str = "word-count";
+const CHANGELOG: &str = "word-count-counts-changelog";
+
+async fn configure(cluster: &Cluster, topic: &str, configs: &[(&str, &str)]) {
+    let set =
+        |(name, value): &(&str, &str)| ((*name).to_owned(), ConfigOp::Set((*value).to_owned()));
+    cluster.admin.alter_topic_configs(topic, configs.iter().map(set).collect()).await.unwrap();
+}
+
+async fn count(cluster: &Cluster, text: &str, state_dir: &Path) {
+    cluster.produce_lines(&[text]).await;
+    let worker = cluster.worker(APP, &word_count(), state_dir).await;
+    worker.caught_up().await.unwrap();
+    worker.shutdown().await;
+}
+
+/// Whether a word has several records in the changelog, committed or not.
+async fn has_superseded_rows(cluster: &Cluster) -> bool {
+    let id = TopicPartition::new(CHANGELOG, 0);
+    let listed = cluster.admin.list_offsets(&[(id.clone(), OffsetSpec::Latest)]).await;
+    let end = listed[0].1.as_ref().unwrap().offset;
+    let config = ConsumerConfig {
+        auto_offset_reset: AutoOffsetReset::Earliest,
+        ..ConsumerConfig::default()
+    };
+    let (consumer, mut keys) = (Consumer::new(&cluster.client, config), Vec::new());
+    consumer.assign(vec![id.clone()]);
+    while consumer.position(&id).is_none_or(|position| position < end) {
+        keys.extend(consumer.poll(PAUSE).await.unwrap().into_iter().filter_map(|r| r.key));
+    }
+    keys.retain(|key| key.starts_with(b"word"));
+    keys.iter().collect::<BTreeSet<_>>().len() < keys.len()
+}
+
+async fn crash_compact_and_restore() {
+    let cluster = Cluster::start_with(&[("log.cleaner.backoff.ms", "10")]).await;
+    cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
+    // All batches of the worker are then so small that a commit takes several requests.
+    configure(&cluster, "word-counts", &[("max.message.bytes", "2000")]).await;
+    let text: String = (0..300).map(|i| format!("word{i} ")).collect();
+    let dir = tempfile::tempdir().unwrap();
+    count(&cluster, &text, dir.path()).await;
+
+    cluster.produce_lines(&[&text]).await;
+    let kill = Kill { at: (Step::Changelogs, Moment::After), spared: 0 };
+    let proxy = Proxy::start(cluster.bootstrap().parse().unwrap(), kill, |proxy| {
+        Process(spawn_example("word_count", &proxy.to_string(), dir.path()))
+    })
+    .await;
+    while proxy.killed_at().is_none() {
+        sleep(PAUSE).await;
+    }
+    assert!(has_superseded_rows(&cluster).await);
+
+    let eager =
+        [("segment.ms", "1"), ("max.compaction.lag.ms", "1"), ("min.cleanable.dirty.ratio", "0")];
+    configure(&cluster, CHANGELOG, &eager).await;
+    // This ends the worker's transaction, as its timeout would.
+    let name = cluster.admin.describe_group(APP).await.unwrap().members.remove(0).instance_id;
+    let identity = TransactionConfig::new(name.unwrap());
+    let producer = TransactionalProducer::new(&cluster.client, ProducerConfig::default(), identity);
+    producer.init_transactions().await.unwrap();
+    drop(producer);
+    while has_superseded_rows(&cluster).await {
+        sleep(PAUSE).await;
+    }
+
+    std::fs::remove_dir_all(dir.path().join("state")).unwrap();
+    count(&cluster, &text, dir.path()).await;
+    assert_eq!(cluster.latest("word-counts").await.0, words(&[text.as_str(); 3]));
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn counts_are_exact_when_the_changelog_is_compacted_between_a_crash_and_the_restoration() {
+    timeout(PATIENCE, crash_compact_and_restore()).await.unwrap();
+}

@@ -1,0 +1,93 @@
+//! The guarantee of an app that has state and has chosen none.
+
+use crate::support::{Cluster, NEVER_MS, wait_for, word_count, words};
+use client::{AssignmentStrategy, Connection, ConnectionConfig, Consumer, ConsumerConfig};
+use protocol::messages::UpdateFeaturesRequest;
+use protocol::messages::update_features_request::FeatureUpdateKey;
+use std::time::Duration;
+use streams::Guarantee::{AtLeastOnce, ExactlyOnceV2};
+use streams::WorkerState;
+use tokio::time::timeout;
+
+const PATIENCE: Duration = Duration::from_secs(60);
+const POLL: Duration = Duration::from_millis(20);
+
+async fn turn_transactions_off(cluster: &Cluster) {
+    const SAFE_DOWNGRADE: i8 = 2;
+    let config = ConnectionConfig {
+        client_id: "test".to_owned(),
+        connect_timeout: PATIENCE,
+        request_timeout: PATIENCE,
+        max_response_bytes: 1 << 20,
+    };
+    let update = FeatureUpdateKey {
+        feature: "transaction.version".into(),
+        max_version_level: 0,
+        upgrade_type: SAFE_DOWNGRADE,
+        ..Default::default()
+    };
+    let request = UpdateFeaturesRequest { feature_updates: vec![update], ..Default::default() };
+    let connection = Connection::open(&cluster.bootstrap(), config).await.unwrap();
+    assert_eq!(connection.call(&request).await.unwrap().error_code, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn it_uses_transactions_where_the_brokers_have_them_and_runs_where_they_have_none() {
+    for guarantee in [ExactlyOnceV2, AtLeastOnce] {
+        let cluster = Cluster::start().await;
+        if guarantee == AtLeastOnce {
+            turn_transactions_off(&cluster).await;
+        }
+        cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
+        cluster.produce_lines(&["a b a"]).await;
+        let dir = tempfile::tempdir().unwrap();
+        let worker = cluster.worker_with_interval("app", &word_count(), dir.path(), NEVER_MS).await;
+        timeout(PATIENCE, worker.caught_up()).await.unwrap().unwrap();
+        assert_eq!(cluster.latest("word-counts").await, (words(&["a b a"]), 3));
+        assert_eq!((worker.guarantee(), worker.status().restarts), (guarantee, 0));
+        worker.shutdown().await;
+        cluster.shutdown().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn it_does_without_transactions_until_the_last_worker_of_the_first_release_has_left() {
+    let cluster = Cluster::start_with(&[("group.min.session.timeout.ms", "1000")]).await;
+    cluster.create(&[("lines", 1), ("word-counts", 1), ("other", 1)]).await;
+    let config = ConsumerConfig {
+        group_id: Some("app".to_owned()),
+        group_instance_id: Some("app-Zk3vN0aQRhuX1cT5yLw8Pg-1c291ca3".to_owned()),
+        session_timeout_ms: 3_000,
+        heartbeat_interval_ms: 100,
+        ..ConsumerConfig::default()
+    };
+    let old =
+        Consumer::classic(&cluster.client, config).with_strategy(AssignmentStrategy::OnlyRange);
+    old.subscribe(vec!["other".to_owned()]).unwrap();
+    let join = async {
+        while old.assignment().is_empty() {
+            old.poll(POLL).await.unwrap();
+        }
+    };
+    timeout(PATIENCE, join).await.unwrap();
+    cluster.produce_lines(&["a b a"]).await;
+    let dir = tempfile::tempdir().unwrap();
+    let worker = cluster.worker("app", &word_count(), dir.path()).await;
+    let stay = async {
+        while worker.status().emitted < 6 {
+            old.poll(POLL).await.unwrap();
+        }
+    };
+    timeout(PATIENCE, stay).await.unwrap();
+    assert_eq!(worker.guarantee(), AtLeastOnce);
+
+    old.close().await.unwrap();
+    wait_for(&worker, |s| worker.guarantee() == ExactlyOnceV2 && s.state == WorkerState::Running)
+        .await;
+    cluster.produce_lines(&["a"]).await;
+    timeout(PATIENCE, worker.caught_up()).await.unwrap().unwrap();
+    assert_eq!(cluster.latest("word-counts").await, (words(&["a b a a"]), 4));
+    assert_eq!(worker.status().restarts, 0);
+    worker.shutdown().await;
+    cluster.shutdown().await;
+}
