@@ -81,7 +81,7 @@ async fn it_does_without_transactions_until_the_last_worker_of_the_first_release
     timeout(PATIENCE, stay).await.unwrap();
     assert_eq!(worker.guarantee(), AtLeastOnce);
 
-    old.close().await.unwrap();
+    old.close().await;
     wait_for(&worker, |s| worker.guarantee() == ExactlyOnceV2 && s.state == WorkerState::Running)
         .await;
     cluster.produce_lines(&["a"]).await;

@@ -1,11 +1,12 @@
 //! A worker that its group removes while it works.
 
-use crate::support::{Cluster, word_count, words};
+use crate::support::{Cluster, word_count_with, words};
 use client::{Connection, ConnectionConfig};
 use protocol::Str;
 use protocol::messages::LeaveGroupRequest;
 use protocol::messages::leave_group_request::MemberIdentity;
 use std::time::Duration;
+use streams::Guarantee;
 
 /// The member id of the app's only worker, if it is in the group.
 async fn member(cluster: &Cluster) -> Option<String> {
@@ -26,12 +27,13 @@ pub(crate) async fn remove(cluster: &Cluster, member: &str) {
     assert_eq!(coordinator.call(&request).await.unwrap().error_code, 0);
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn it_joins_again_and_counts_on() {
+/// Returns how many sessions have failed.
+async fn joins_again_and_counts_on(guarantee: Guarantee) -> u64 {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let dir = tempfile::tempdir().unwrap();
-    let worker = cluster.worker("app", &word_count(), dir.path()).await;
+    let topology = word_count_with(|topology| topology.with_guarantee(guarantee));
+    let worker = cluster.worker("app", &topology, dir.path()).await;
     let mut lines = vec!["one two"];
     cluster.produce_lines(&lines).await;
     worker.caught_up().await.unwrap();
@@ -45,7 +47,18 @@ async fn it_joins_again_and_counts_on() {
     }
     worker.caught_up().await.unwrap();
     assert_eq!(cluster.latest("word-counts").await.0, words(&lines));
-    assert_eq!(worker.status().restarts, 0);
+    let restarts = worker.status().restarts;
     worker.shutdown().await;
     cluster.shutdown().await;
+    restarts
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn it_joins_again_and_counts_on() {
+    assert_eq!(joins_again_and_counts_on(Guarantee::AtLeastOnce).await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn with_transactions_it_begins_again_at_its_last_commit() {
+    joins_again_and_counts_on(Guarantee::ExactlyOnceV2).await;
 }

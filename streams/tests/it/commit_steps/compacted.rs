@@ -48,7 +48,7 @@ async fn has_superseded_rows(cluster: &Cluster) -> bool {
 }
 
 async fn crash_compact_and_restore() {
-    let cluster = Cluster::start_with(&[("log.cleaner.backoff.ms", "10")]).await;
+    let mut cluster = Cluster::start_with(&[("log.cleaner.backoff.ms", "10")]).await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     // All batches of the worker are then so small that a commit takes several requests.
     configure(&cluster, "word-counts", &[("max.message.bytes", "2000")]).await;
@@ -76,6 +76,8 @@ async fn crash_compact_and_restore() {
     let producer = TransactionalProducer::new(&cluster.client, ProducerConfig::default(), identity);
     producer.init_transactions().await.unwrap();
     drop(producer);
+    // Only segments that are on the disk are compacted.
+    cluster.restart().await;
     while has_superseded_rows(&cluster).await {
         sleep(PAUSE).await;
     }
