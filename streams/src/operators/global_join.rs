@@ -20,7 +20,7 @@ pub struct GlobalKTable<K, V> {
 #[derive(Clone, Debug)]
 pub(crate) struct GlobalRows {
     /// Among the topology's global tables.
-    index: usize,
+    pub index: usize,
     name: Str,
     pub key: Format,
     pub value: Format,
@@ -129,7 +129,7 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         });
         let mut graph = self.graph.lock();
         let node = graph.stateless::<K, R>("join-global", self.node, supplier);
-        graph.globals.readers.push(node);
+        graph.globals.readers.push((node, table.rows.index));
         KStream::at(&self.graph, node, self.key_changed)
     }
 }

@@ -71,13 +71,13 @@ fn convert(
 #[derive(Debug, Default)]
 pub(crate) struct Globals {
     pub tables: Vec<GlobalTable>,
-    /// The nodes that look rows up.
-    pub readers: Vec<NodeId>,
+    /// The nodes that look rows up, each with the index of its table.
+    pub readers: Vec<(NodeId, usize)>,
 }
 
 impl Topology {
     /// Whether the results of `part` depend on how far a global table is read.
     pub(crate) fn reads_global_table(&self, part: &Subtopology) -> bool {
-        self.globals.readers.iter().any(|reader| part.nodes.contains(reader))
+        self.globals.readers.iter().any(|(reader, _)| part.nodes.contains(reader))
     }
 }

@@ -1,6 +1,6 @@
 //! The nodes of a topology as boxes in rows, each below those that it gets records from.
 
-use crate::topology::{Node, NodeKind, Topic, Topology};
+use crate::topology::{GlobalTable, Node, NodeKind, Topic, Topology};
 use std::collections::HashMap;
 
 /// Most characters of a line in a box.
@@ -12,6 +12,7 @@ pub(super) enum Kind {
     RepartitionTopic,
     Step,
     StatefulStep,
+    GlobalTable,
 }
 
 #[derive(Debug)]
@@ -38,15 +39,25 @@ pub(super) fn cells(topology: &Topology) -> Vec<Cell> {
     let mut cells: Vec<Cell> = Vec::new();
     let mut parents: HashMap<usize, Vec<usize>> = HashMap::new();
     let mut written: HashMap<&Topic, usize> = HashMap::new();
+    let mut globals: Vec<_> = topology.globals.tables.iter().map(|table| (table, None)).collect();
     // A node comes after its parents.
     for (i, node) in topology.nodes().iter().enumerate() {
+        let read = topology.globals.readers.iter().find(|(reader, _)| reader.0 == i);
+        if let Some((table, drawn)) = read.and_then(|(_, table)| globals.get_mut(*table)) {
+            let index = *drawn.get_or_insert_with(|| add_global_table(table, &mut cells));
+            parents.entry(i).or_default().push(index);
+        }
         let shared = match &node.kind {
             NodeKind::Source(source) => written.get(&source.topic).copied(),
             _ => None,
         };
         let index = shared.unwrap_or(cells.len());
         if shared.is_none() {
-            cells.push(cell(topology, node, parents.remove(&i).unwrap_or_default(), &cells));
+            cells.push(cell(
+                describe(topology, node),
+                parents.remove(&i).unwrap_or_default(),
+                &cells,
+            ));
         }
         if let NodeKind::Sink(sink) = &node.kind
             && matches!(sink.topic, Topic::Repartition(_))
@@ -57,11 +68,26 @@ pub(super) fn cells(topology: &Topology) -> Vec<Cell> {
             parents.entry(child.0).or_default().push(index);
         }
     }
+    // Those that only queries read.
+    for (table, _) in globals.iter().filter(|(_, drawn)| drawn.is_none()) {
+        add_global_table(table, &mut cells);
+    }
     cells
 }
 
-fn cell(topology: &Topology, node: &Node, parents: Vec<usize>, earlier: &[Cell]) -> Cell {
-    let (kind, name, detail) = describe(topology, node);
+/// Adds its topic and the table below that, and returns the index of the table.
+fn add_global_table(table: &GlobalTable, cells: &mut Vec<Cell>) -> usize {
+    let (key, value) = &table.formats;
+    let types = format!("topic: {} → {}", key.type_of(), value.type_of());
+    let topic = cells.len();
+    cells.push(cell((Kind::Topic, table.topic.to_string(), types), Vec::new(), cells));
+    let described = (Kind::GlobalTable, table.name.to_string(), "global table".to_owned());
+    cells.push(cell(described, vec![topic], cells));
+    topic + 1
+}
+
+fn cell(described: (Kind, String, String), parents: Vec<usize>, earlier: &[Cell]) -> Cell {
+    let (kind, name, detail) = described;
     let above = || parents.iter().filter_map(|parent| earlier.get(*parent));
     let row = above().map(|parent| parent.row + 1).max().unwrap_or(0);
     // Below its leftmost parent if there is room, and a source beside all else: so the arrows that skip rows cross no box of another chain.

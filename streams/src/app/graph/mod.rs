@@ -10,7 +10,7 @@ const BOX_HEIGHT: usize = 46;
 /// Between boxes, and around them.
 const GAP: usize = 30;
 
-/// The topics and steps of `topology` as boxes, with arrows where records go.
+/// The topics, global tables and steps of `topology` as boxes, with arrows where records go.
 pub fn graph_svg(topology: &Topology, title: &str) -> String {
     let cells = layout::cells(topology);
     let width = cells.iter().map(|cell| corner(cell).0 + BOX_WIDTH).max().unwrap_or(0) + GAP;
@@ -54,6 +54,7 @@ fn drawn(cell: &Cell) -> String {
         Kind::RepartitionTopic => r##"fill="#eff6ff" stroke-dasharray="5 3""##,
         Kind::Step => r##"fill="#f4f4f5" rx="12""##,
         Kind::StatefulStep => r##"fill="#fef3c7" rx="12""##,
+        Kind::GlobalTable => r##"fill="#dcfce7" rx="12""##,
     };
     let (x, y) = corner(cell);
     let (middle, whole) = (BOX_WIDTH / 2, escaped(&format!("{} ({})", cell.name, cell.detail)));
@@ -104,6 +105,29 @@ mod tests {
         assert_eq!(
             (count.kind, topic.name.as_str(), topic.parents.len()),
             (Kind::StatefulStep, "g-repartition", 1)
+        );
+    }
+
+    #[test]
+    fn a_global_table_is_drawn_once_between_its_topic_and_its_joins() {
+        let builder = StreamsBuilder::new();
+        builder.global_table::<String, String>("other-rows", "unjoined");
+        let table = builder.global_table::<String, String>("rows", "joined");
+        for topic in ["a", "b"] {
+            let events = builder.stream::<String, String>(topic);
+            events.join_global(&table, |key, _| Some(key), |_, _, row| row).to("out");
+        }
+        let cells = layout::cells(&builder.build().unwrap());
+        let spots: std::collections::HashSet<_> = cells.iter().map(corner).collect();
+        assert_eq!(spots.len(), cells.len());
+        let tables = cells.iter().enumerate().filter(|(_, cell)| cell.kind == Kind::GlobalTable);
+        let drawn = tables.map(|(index, table)| {
+            let joins = cells.iter().filter(|cell| cell.parents.contains(&index));
+            (cells[table.parents[0]].name.as_str(), table.name.as_str(), joins.count())
+        });
+        assert_eq!(
+            drawn.collect::<Vec<_>>(),
+            [("rows", "joined", 2), ("other-rows", "unjoined", 0)]
         );
     }
 

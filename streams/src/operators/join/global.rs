@@ -47,6 +47,7 @@ impl Declared<'_> {
         self.only(step, &["foreignKey"], "a stream and a global table")?;
         let key_of = self.wanted_key(step, &left, &table.key.type_of());
         let (joiner, value) = self.joiner(step, &left, &table.value.type_of())?;
+        let index = table.index;
         let supplier = table.joined(key_of?, move |record, row| {
             let has_result = joiner.has_result(&record.value, row);
             has_result.then(|| joiner.join(&record.key, (&record.value, row))).transpose()
@@ -55,7 +56,7 @@ impl Declared<'_> {
             step.graph().keep_null_keys_above(left.node);
         }
         let joined = step.stateless(supplier, Flow { value, ..left });
-        step.graph().globals.readers.push(joined.node);
+        step.graph().globals.readers.push((joined.node, index));
         Some(joined)
     }
 
