@@ -937,6 +937,15 @@ spec:
               schemaRegistry:
                 description: Where the schemas of keys and values in `avro`, `protobuf` or `jsonSchema` are.
                 properties:
+                  credentialsSecret:
+                    description: >-
+                      Name of a Secret whose key `basic.auth.user.info` has `USER:PASSWORD` for the
+                      registry. Workers read it at their start, from the environment variable
+                      `VLTAVA_SCHEMA_REGISTRY_USER_INFO`; outside Kubernetes, set that yourself.
+                    maxLength: 253
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                    type: string
                   url:
                     description: >-
                       URLs of its instances, with commas between them. That of a SchemaRegistry

@@ -9,6 +9,7 @@ nameReference:
     group: vltava.dev
     fieldSpecs:
       - {kind: Connect, path: spec/clusterRef/name}
+      - {kind: Connector, path: spec/workers/clusterRef/name}
       - {kind: Rebalance, path: spec/clusterRef/name}
       - {kind: SchemaRegistry, path: spec/clusterRef/name}
       - {kind: StreamsApp, path: spec/clusterRef/name}
@@ -18,6 +19,10 @@ nameReference:
     group: vltava.dev
     fieldSpecs:
       - {kind: Connector, path: spec/connectRef/name}
+  - kind: Secret
+    version: v1
+    fieldSpecs:
+      - {kind: StreamsApp, path: spec/schemaRegistry/credentialsSecret}
   - kind: Topic
     group: vltava.dev
     fieldSpecs:

@@ -149,7 +149,7 @@ reasons! {
     ClusterNotReady,
     /// The referenced Connect does not exist in this namespace; create it or correct `connectRef`.
     ConnectNotFound,
-    /// The referenced Connect exists and is not ready yet.
+    /// The referenced Connect, or that of a Connector's own workers, exists and is not ready.
     ConnectNotReady,
     /// A topic that the application reads or writes does not exist and no Topic object promises it; create a Topic.
     TopicNotFound,

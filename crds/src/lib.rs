@@ -70,7 +70,7 @@ pub fn all() -> Vec<CustomResourceDefinition> {
         schema::canonical(Topic::crd(), "Waiting for the operator"),
         schema::canonical(User::crd(), "Users are stored but not yet acted upon"),
         schema::canonical(Connect::crd(), "Waiting for the operator"),
-        schema::canonical(Connector::crd(), "Waiting for the operator"),
+        schema::canonical(connector::resource::Connector::crd(), "Waiting for the operator"),
         schema::canonical(streams_app::resource::StreamsApp::crd(), "Waiting for the operator"),
         schema::canonical(Rebalance::crd(), "Waiting for the operator"),
         schema::canonical(SchemaRegistry::crd(), "Waiting for the operator"),

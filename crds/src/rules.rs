@@ -4,6 +4,9 @@
 
 use kube::core::Rule;
 
+/// The condition of [`workload_name`].
+pub(crate) const IS_WORKLOAD_NAME: &str = "self.metadata.name.find('^[a-z][a-z0-9-]*$') != ''";
+
 /// A field that cannot change once the status has the field `made`: what the object stands for is there then. Before that a person may
 /// correct it. `rule` says that `self` and `oldSelf`, whole objects, agree.
 pub(crate) fn fixed(made: &str, path: &str, rule: &str, message: &str) -> Rule {
@@ -19,8 +22,13 @@ pub(crate) fn fixed_ref(made: &str, field: &str, message: &str) -> Rule {
 
 /// [`fixed`] for a text that need not be there.
 pub(crate) fn fixed_text(made: &str, field: &str, message: &str) -> Rule {
+    fixed(made, field, &same_text(field), message)
+}
+
+/// That a text of the spec, which need not be there, is as it was.
+pub(crate) fn same_text(field: &str) -> String {
     let (new, old) = (format!("self.spec.{field}"), format!("oldSelf.spec.{field}"));
-    fixed(made, field, &format!("has({new}) ? has({old}) && {new} == {old} : !has({old})"), message)
+    format!("has({new}) ? has({old}) && {new} == {old} : !has({old})")
 }
 
 /// [`fixed_text`] for the storage class of a field such as `brokers.storage`.
@@ -37,5 +45,5 @@ pub(crate) fn workload_name(kind: &str) -> Rule {
         "the name of a {kind} has lower case letters, digits and '-' only, and begins with a letter: the names of its Services and pods \
          grow from it"
     );
-    Rule::new("self.metadata.name.find('^[a-z][a-z0-9-]*$') != ''").message(&*message)
+    Rule::new(IS_WORKLOAD_NAME).message(&*message)
 }

@@ -198,6 +198,18 @@ where
     result.map_err(|e| ApiFailure::new(format!("create {} {name}", K::kind(&())), e))
 }
 
+/// Writes an object that was read and changed. It fails if somebody else has changed, deleted or replaced the object since.
+pub(crate) async fn replace<K>(client: &Client, manager: &str, object: &K) -> Result<K, ApiFailure>
+where
+    K: Namespaced + Serialize,
+{
+    let name = object.name_any();
+    let api = Api::<K>::namespaced(client.clone(), &object.namespace().unwrap_or_default());
+    let params = PostParams { field_manager: Some(manager.to_owned()), ..PostParams::default() };
+    let result = api.replace(&name, &params, object).await;
+    result.map_err(|e| ApiFailure::new(format!("change {} {name}", K::kind(&())), e))
+}
+
 /// Deletes exactly this object, not another of its name; one that is gone is deleted already.
 pub(crate) async fn delete<K: Namespaced>(client: &Client, object: &K) -> Result<(), ApiFailure> {
     delete_if(client, object, this(object), DeleteParams::background()).await

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crds::connector::resource::Connector;
 use crds::streams_app::resource::StreamsApp;
-use crds::{Cluster, Connect, Connector, Rebalance, SchemaRegistry, Topic, User};
+use crds::{Cluster, Connect, Rebalance, SchemaRegistry, Topic, User};
 use futures_util::future::{BoxFuture, join_all};
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::Client;
@@ -23,7 +24,9 @@ use crate::lease::{Leadership, LeaseError};
 use crate::metrics::Metrics;
 use crate::other_release;
 use crate::patience;
-use crate::watches::{Guarded, Scope, any, of_cluster, of_connector, on_change, on_topic};
+use crate::watches::{
+    Guarded, Scope, any, of_cluster, of_connector, on_change, on_connect, on_topic,
+};
 use crate::webhook::{self, ServerError, WebhookServer};
 
 /// How long the API server is answered still after the operator was told to stop.
@@ -214,11 +217,7 @@ async fn control(
     );
     let connects = connects.watches(scope.api::<Connector>(), any(), of_connector);
     let known = connectors.store();
-    let connectors = connectors.watches(
-        scope.api::<Connect>(),
-        any(),
-        on_change(known, |c: &Connector| &c.spec.connect_ref.name),
-    );
+    let connectors = connectors.watches(scope.api::<Connect>(), any(), on_connect(known));
     let known = apps.store();
     let apps = scope
         .owning_pods(apps)

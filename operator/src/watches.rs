@@ -3,8 +3,9 @@
 //! An object that does not read as its kind, as after a downgrade, must not end a watch: nothing of its kind would be seen any more, in any
 //! namespace. So every watch takes objects as [`Guarded`]. The controller of the kind says in the log and in the status what is wrong.
 
+use crds::connector::resource::Connector;
 use crds::streams_app::resource::StreamsApp;
-use crds::{Cluster, Connect, Connector, Topic};
+use crds::{Cluster, Connect, Topic};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Service};
 use kube::core::{DeserializeGuard, NamespaceResourceScope};
@@ -77,7 +78,20 @@ pub(crate) fn of_cluster<K: Resource>(object: K) -> Option<ObjectRef<Guarded<Clu
 pub(crate) fn of_connector(connector: Guarded<Connector>) -> Option<ObjectRef<Guarded<Connect>>> {
     let connector = connector.0.ok()?;
     let namespace = connector.namespace()?;
-    Some(ObjectRef::new(&connector.spec.connect_ref.name).within(&namespace))
+    Some(ObjectRef::new(&connector.connect_name()?).within(&namespace))
+}
+
+/// Maps a change of a Connect to the Connectors that run on it.
+pub(crate) fn on_connect(
+    store: Store<Guarded<Connector>>,
+) -> impl Fn(Guarded<Connect>) -> Vec<ObjectRef<Guarded<Connector>>> + Send + Sync + 'static {
+    move |connect: Guarded<Connect>| {
+        let (namespace, name) = (connect.namespace(), Some(connect.name_any()));
+        let state = store.state();
+        let runs_on = |c: &Connector| c.namespace() == namespace && c.connect_name() == name;
+        let hits = state.iter().filter(|guard| guard.0.as_ref().is_ok_and(runs_on));
+        hits.map(|guard| ObjectRef::from_obj(guard.as_ref())).collect()
+    }
 }
 
 /// Maps a change of an object to those that refer to it by name in its namespace.

@@ -18,12 +18,16 @@ rules:
   - apiGroups: [vltava.dev]
     resources: [topics, connectors]
     verbs: [patch]
+  # The Connect of a Connector that has workers of its own.
+  - apiGroups: [vltava.dev]
+    resources: [connects]
+    verbs: [create, update]
   - apiGroups: [vltava.dev]
     resources: [clusters/status, topics/status, users/status, connects/status, connectors/status, streamsapps/status, rebalances/status, schemaregistries/status]
     verbs: [patch]
   # Where the API server enforces permissions of owner references.
   - apiGroups: [vltava.dev]
-    resources: [clusters/finalizers, connects/finalizers, streamsapps/finalizers, schemaregistries/finalizers]
+    resources: [clusters/finalizers, connects/finalizers, connectors/finalizers, streamsapps/finalizers, schemaregistries/finalizers]
     verbs: [update]
   # Server-side apply creates and patches. A StatefulSet is deleted when its broker was scaled away and is empty, and that
   # of workers when its volume templates have to change before there is a volume.

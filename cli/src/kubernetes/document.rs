@@ -74,7 +74,7 @@ fn resource(kind: &str) -> Option<ApiResource> {
         of::<crds::Topic>(),
         of::<crds::User>(),
         of::<crds::Connect>(),
-        of::<crds::Connector>(),
+        of::<crds::connector::resource::Connector>(),
         of::<crds::streams_app::resource::StreamsApp>(),
         of::<crds::Rebalance>(),
         of::<crds::SchemaRegistry>(),

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use crds::{ClusterSpec, ConnectSpec, ConnectorSpec, SchemaRegistrySpec, TopicSpec};
+use crds::connector::resource::ConnectorSpec;
+use crds::{ClusterSpec, ConnectSpec, SchemaRegistrySpec, TopicSpec};
 
 use super::files::Files;
 use super::load::{absolute, load};

@@ -43,6 +43,7 @@ pub(crate) mod preview;
 mod reconcile;
 mod references;
 mod registry;
+mod registry_credentials;
 mod registry_url;
 mod removal;
 mod resolve;

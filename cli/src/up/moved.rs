@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use connect::HerderError;
 use connect::herder::{ConnectorOffset, Herder, TargetState};
-use crds::ConnectorSpec;
+use crds::connector::resource::ConnectorSpec;
 
 use super::desired::Desired;
 use super::load::absolute;

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use crds::connector::resource::ConnectorSpec;
+
 use super::object::{Declared, Kind, Place, Refusal};
 
 /// Refuses `object` if one of the `known` has its name.
@@ -40,8 +42,25 @@ impl References {
         agree(&mut self.cluster, "Cluster", name, place)
     }
 
-    pub(crate) fn connect(&mut self, name: &str, place: Place) -> Result<(), Refusal> {
-        agree(&mut self.connect, "Connect", name, place)
+    /// A connector with workers of its own runs on the one worker that there is, whichever Connect describes that.
+    pub(crate) fn of_connector(
+        &mut self,
+        connector: &Declared<ConnectorSpec>,
+    ) -> Result<(), Refusal> {
+        let Declared { spec, origin, .. } = connector;
+        match (&spec.connect_ref, &spec.workers) {
+            (Some(connect), _) => {
+                let place = origin.at(&["spec", "connectRef", "name"]);
+                agree(&mut self.connect, "Connect", &connect.name, place)
+            }
+            (None, Some(workers)) => {
+                let place = origin.at(&["spec", "workers", "clusterRef", "name"]);
+                self.cluster(&workers.cluster_ref.name, place)
+            }
+            (None, None) => {
+                Err(connector.refuse(&[], "'connectRef' or 'workers' is missing; add one"))
+            }
+        }
     }
 }
 

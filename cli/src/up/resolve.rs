@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use crds::connector::resource::ConnectorSpec;
 use crds::streams_app::resource::StreamsAppSpec;
-use crds::{ConnectorSpec, SchemaRegistrySpec, TopicSpec};
+use crds::{SchemaRegistrySpec, TopicSpec};
 
 use super::desired::{Desired, kafka_name_of};
 use super::load::Loaded;
@@ -115,9 +116,8 @@ impl Desired {
     fn add_connectors(&mut self, connectors: Vec<Declared<ConnectorSpec>>, names: &mut References) {
         for connector in connectors {
             let key = ObjectKey::new(Kind::Connector, connector.name.clone());
-            let reference = connector.origin.at(&["spec", "connectRef", "name"]);
             let checked = twice(Kind::Connector, &connector, &self.connectors)
-                .and_then(|()| names.connect(&connector.spec.connect_ref.name, reference));
+                .and_then(|()| names.of_connector(&connector));
             match checked {
                 Ok(()) => {
                     self.connectors.insert(connector.name.clone(), connector);

@@ -86,6 +86,9 @@ fn plain(found: &Unexpected<'_>) -> String {
         Unexpected::Unsigned(value) => format!("the number {value}"),
         Unexpected::Signed(value) => format!("the number {value}"),
         Unexpected::Float(value) => format!("the number {value}"),
+        Unexpected::Str(value) if !client::secret::passwords_in(value).is_empty() => {
+            "a URL".to_owned()
+        }
         Unexpected::Str(value) => format!("the text '{value}'"),
         Unexpected::Unit | Unexpected::Option => "nothing".to_owned(),
         Unexpected::Seq => "a list".to_owned(),
@@ -390,6 +393,7 @@ mod tests {
                 "unknown field 'zone'; use one of: partitions, topicName, config, state, steps",
             ),
             ("# c\ntopicName: t\n", 2, "field 'partitions' is missing; add it"),
+            ("partitions: http://me:hunter2@host\n", 1, "expected i32, found a URL"),
             ("partitions: many\n", 1, "expected i32, found the text 'many'"),
             (
                 "partitions: 3\nconfig:\n  retention.ms: 1000\n",

@@ -9,6 +9,10 @@ use crate::common::{LocalRef, Resources, Storage, one};
 
 /// Annotation: each new value stops the workers, deletes the application's state and offsets, and starts them again, once.
 pub const RESET: &str = "vltava.dev/reset";
+/// The key of `schemaRegistry.credentialsSecret`. No spec can choose another, so an application gets nothing of other Secrets.
+pub const USER_INFO_KEY: &str = "basic.auth.user.info";
+/// The environment variable in which workers find the value of [`USER_INFO_KEY`].
+pub const USER_INFO_VARIABLE: &str = "VLTAVA_SCHEMA_REGISTRY_USER_INFO";
 
 super::kind::streams_app! {
     /// What the application should be.

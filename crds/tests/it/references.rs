@@ -16,7 +16,7 @@ fn references(kind: &str, path: &str, schema: &Value, found: &mut BTreeSet<Strin
         let names_topic = name.to_lowercase().ends_with("topic") || name == "to";
         if name.ends_with("Ref") {
             found.insert(format!("{kind} {path}/name"));
-        } else if names_topic && field["type"] == "string" {
+        } else if (names_topic || name.ends_with("Secret")) && field["type"] == "string" {
             found.insert(format!("{kind} {path}"));
         }
         references(kind, &path, field, found);
@@ -36,7 +36,7 @@ fn kustomize_knows_every_reference() {
     let config: Value = serde_saphyr::from_str(&std::fs::read_to_string(file).unwrap()).unwrap();
     let mut listed = BTreeSet::new();
     for referred in config["nameReference"].as_array().unwrap() {
-        assert_eq!(referred["group"], crds::GROUP);
+        assert!(referred["group"] == crds::GROUP || referred["kind"] == "Secret", "{referred}");
         for field in referred["fieldSpecs"].as_array().unwrap() {
             let (kind, path) = (field["kind"].as_str().unwrap(), field["path"].as_str().unwrap());
             listed.insert(format!("{kind} {path}"));

@@ -113,3 +113,19 @@ fn a_released_spec_is_written_by_todays_types_as_it_was() {
 fn the_released_type_has_todays_definition() {
     assert_eq!(StreamsApp::crd(), resource::StreamsApp::crd());
 }
+
+#[test]
+fn a_released_connector_is_one_of_today() {
+    let spec = crds::ConnectorSpec {
+        connect_ref: crds::LocalRef::new("demo"),
+        class: "FileStreamSink".to_owned(),
+        tasks_max: 2,
+        state: crds::ConnectorState::Paused,
+        config: [("file".to_owned(), "a".to_owned())].into(),
+    };
+    let text = serde_json::to_string(&crds::Connector::new("out", spec)).unwrap();
+    let current: crds::connector::resource::Connector = serde_json::from_str(&text).unwrap();
+    assert_eq!(serde_json::to_string(&current).unwrap(), text);
+    assert_eq!(current.connect_name().as_deref(), Some("demo"));
+    assert_eq!(crds::Connector::crd(), crds::connector::resource::Connector::crd());
+}

@@ -68,6 +68,8 @@ fn a_typo_can_be_corrected_until_something_is_made() {
     let volumes = || json!({"volumes": 1});
     let workers = |storage: Value| json!({"clusterRef": {"name": "demo"}, "storage": storage});
     let workers_class = |name: &str| workers(json!({"storageClassName": name}));
+    let own = |workers: Value| json!({"workers": workers, "class": "A"});
+    let own_on = |name: &str| own(json!({"clusterRef": {"name": name}, "storage": {}}));
     let cases = [
         ("Cluster", class("fats"), class("fast"), volumes(), "storageClassName"),
         ("Cluster", class("fats"), default_class, volumes(), "storageClassName"),
@@ -90,6 +92,14 @@ fn a_typo_can_be_corrected_until_something_is_made() {
             "connectRef",
         ),
         ("Connector", connector("demo", "A"), connector("demo", "B"), is("state", "x"), "class"),
+        ("Connector", own_on("dmeo"), own_on("demo"), is("state", "x"), "clusterRef"),
+        (
+            "Connector",
+            own_on("demo"),
+            own(workers_class("fast")),
+            is("state", "x"),
+            "storageClassName",
+        ),
     ];
     for (kind, typo, right, made, field) in cases {
         let change = |status: &Value| {
@@ -121,5 +131,30 @@ fn a_name_that_no_service_can_have_is_refused_with_the_rule() {
                 "{messages:?}"
             );
         }
+    }
+}
+
+#[test]
+fn a_connector_has_a_connect_or_workers_and_keeps_to_that() {
+    let (connect, workers) = (json!({"name": "demo"}), json!({"clusterRef": {"name": "demo"}}));
+    let connector = |name: &str, mut spec: Value| {
+        spec["class"] = json!("A");
+        json!({"kind": "Connector", "metadata": {"name": name}, "spec": spec, "status": {"state": "x"}})
+    };
+    let shared = |name: &str| connector(name, json!({"connectRef": connect}));
+    let own = |name: &str| connector(name, json!({"workers": workers}));
+    for fine in [shared("1.a"), shared(&"a".repeat(33)), own(&"a".repeat(32))] {
+        assert_eq!(broken(&fine, None), [""; 0]);
+    }
+    for (object, old, text) in [
+        (connector("a", json!({})), None, "either connectRef"),
+        (connector("a", json!({"connectRef": connect, "workers": workers})), None, "either"),
+        (own("1.a"), None, "begins with a letter"),
+        (own(&"a".repeat(33)), None, "at most 32"),
+        (own("a"), Some(shared("a")), "workers cannot be added or taken away"),
+        (shared("a"), Some(own("a")), "workers cannot be added or taken away"),
+    ] {
+        let messages = broken(&object, old.as_ref());
+        assert!(messages.len() == 1 && messages[0].contains(text), "{object}: {messages:?}");
     }
 }

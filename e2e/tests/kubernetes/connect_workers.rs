@@ -1,4 +1,5 @@
-//! Promise: the workers of a Connect share tasks and take over those of a pod that is gone, and the manual's YAML and commands work.
+//! Promise: the workers of a Connect share tasks and take over those of a pod that is gone, a Connector can have workers of its own,
+//! and the manual's YAML and commands work.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -79,8 +80,42 @@ fn three_workers_share_tasks_lose_a_pod_and_become_two() -> Result<()> {
         ensure!(out["spec"]["tasksMax"] == 2 && out["status"]["taskCount"] == 1, "{out}");
 
         resets_offsets(namespace)?;
-        shows_no_secret(namespace)
+        shows_no_secret(namespace)?;
+        runs_a_connector_on_workers_of_its_own(namespace)
     })
+}
+
+fn runs_a_connector_on_workers_of_its_own(namespace: &Namespace) -> Result<()> {
+    namespace.apply(block("yaml", 1)?)?;
+    wait::until("the Connector with workers", DEADLINE, || namespace.is_ready("connector/alone"))?;
+    wait::until("the line on its own worker", DEADLINE, || {
+        let file = "/var/lib/vltava/files/alone.txt";
+        let cat = ["exec", "alone-workers-connect-0", "--", "/vltava", "file", "cat", file];
+        let text = namespace.kubectl(&cat, "")?;
+        ensure!(text.contains("one"), "it has {text:?}");
+        Ok(())
+    })?;
+
+    let shared = r#"--patch={"spec":{"workers":null,"connectRef":{"name":"demo"}}}"#;
+    let refusal = namespace.refused(&["patch", "connector/alone", "--type=merge", shared], "")?;
+    ensure!(refusal.contains("workers cannot be added or taken away"), "{refusal}");
+    // The same size in other words, so that neither the pod nor its volume changes.
+    let same_size = r#"--patch={"spec":{"storage":{"size":"1024Mi"}}}"#;
+    namespace.kubectl(&["patch", "connect/alone-workers", "--type=merge", same_size], "")?;
+    wait::until("the operator to undo an edit of the Connect", DEADLINE, || {
+        let storage = &namespace.object("connect/alone-workers")?["spec"]["storage"];
+        ensure!(storage["size"] == "1Gi", "{storage}");
+        Ok(())
+    })?;
+
+    namespace
+        .kubectl(&["delete", "connector/alone", "--cascade=foreground", "--wait=false"], "")?;
+    wait::until("the Connector and its workers to go", DEADLINE, || {
+        let left = namespace.kubectl(&["get", "vltava,statefulsets", "--output=name"], "")?;
+        ensure!(!left.contains("/alone"), "{left}");
+        Ok(())
+    })?;
+    namespace.object("persistentvolumeclaim/data-alone-workers-connect-0").map(drop)
 }
 
 fn resets_offsets(namespace: &Namespace) -> Result<()> {

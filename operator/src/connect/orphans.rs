@@ -3,7 +3,8 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use crds::{Connect, Connector};
+use crds::Connect;
+use crds::connector::resource::{Connector, workers_name};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 
@@ -80,7 +81,7 @@ async fn delete_on_leader(
     Err(failure)
 }
 
-/// Names of the Connectors that name this Connect, as the API server has them now.
+/// Names of the Connectors that name this Connect or have it as their own, as the API server has them now.
 async fn objects(
     connect: &str,
     namespace: &str,
@@ -89,7 +90,9 @@ async fn objects(
     let mut names = HashSet::new();
     api::each::<Connector>(&ctx.client, namespace, |object| {
         let named = object.data.pointer("/spec/connectRef/name").and_then(|name| name.as_str());
-        if named == Some(connect) && !api::is_deleted(object) {
+        let is_owner = object.data.pointer("/spec/workers").is_some()
+            && workers_name(&object.name_any()) == connect;
+        if (named == Some(connect) || is_owner) && !api::is_deleted(object) {
             names.insert(object.name_any());
         }
     })

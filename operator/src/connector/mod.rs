@@ -12,10 +12,12 @@ mod send;
 mod status;
 mod stored;
 mod validate;
+mod workers;
 
 use std::time::Duration;
 
-use crds::{Connector, ConnectorStatus, Reason};
+use crds::connector::resource::Connector;
+use crds::{ConnectorStatus, Reason};
 use kube::ResourceExt as _;
 
 use crate::api::{self, ApiFailure};
@@ -46,13 +48,17 @@ async fn reconcile(
         return delete(object, ctx).await;
     }
     let found = dereference::dereference(object, ctx).await?;
-    let (verdict, status) = match validate::validate(object, &found) {
+    let found = workers::apply(object, found, ctx).await?;
+    let (mut verdict, status) = match validate::validate(object, found.as_ref()) {
         Ok(wanted) => match look_and_act(object, ctx, &wanted).await? {
             Ok(found) => found,
             Err(failure) => (because(failure), object.status.clone().unwrap_or_default()),
         },
         Err(verdict) => (verdict, object.status.clone().unwrap_or_default()),
     };
+    if matches!(verdict, Verdict::Ready(..)) {
+        verdict = found.and_then(|connect| workers::unready(object, &connect)).unwrap_or(verdict);
+    }
     let again = match &verdict {
         Verdict::Working(Reason::ConnectNotReady | Reason::ConnectNotFound, _) => WAIT,
         Verdict::Working(..) => POLL,
@@ -71,7 +77,10 @@ async fn look_and_act(
         Ok(live) => live,
         Err(failure) => return Ok(Err(failure)),
     };
-    if let Some(needed) = compare::needs_finalizer(wanted, &live) {
+    // Workers of its own stop with the object.
+    if object.spec.workers.is_none()
+        && let Some(needed) = compare::needs_finalizer(wanted, &live)
+    {
         finalizer::set(&ctx.client, object, needed).await?;
     }
     let operated = operate::operate(object, ctx, wanted, &live).await?;
@@ -113,20 +122,22 @@ fn because(failure: RestFailure) -> Verdict {
 }
 
 /// The object goes. Its Connect deletes the connector, unless that has no mark: then the object has a finalizer, and the connector is
-/// deleted here, if its Connect is still there.
+/// deleted here, if its Connect is still there. Workers of its own are never waited for: Kubernetes deletes their Connect.
 async fn delete(object: &Connector, ctx: &Context) -> Result<Outcome<ConnectorStatus>, ApiFailure> {
     if !finalizer::has(object) {
         return Ok(Outcome::Gone);
     }
     let found = dereference::dereference(object, ctx).await?;
-    let may_act = ctx.may_act(&object.namespace().unwrap_or_default()).await?;
-    if let (Some(_), Err(why)) = (&found.connect, may_act) {
+    let found = found.filter(|_| object.spec.workers.is_none());
+    let namespace = object.namespace().unwrap_or_default();
+    if let (Some(_), Err(why)) = (&found, ctx.may_act(&namespace).await?) {
         let status = object.status.clone().unwrap_or_default();
         let verdict = Verdict::working(Reason::Deleting, why);
         return Ok(Outcome::Found { verdict, status, again: Some(WAIT) });
     }
-    if let Some(connect) = found.connect.filter(|c| !c.deleting)
-        && let Err(failure) = ctx.connect.delete(&connect.url, &object.name_any()).await
+    let connect = found.filter(|connect| !api::is_deleted(connect));
+    if let Some(url) = connect.map(|connect| crate::connect::url(&connect.name_any(), &namespace))
+        && let Err(failure) = ctx.connect.delete(&url, &object.name_any()).await
     {
         let text = format!("the connector could not be deleted from its workers: {failure}");
         let status = object.status.clone().unwrap_or_default();

@@ -1,7 +1,8 @@
 //! Carries out what a Connector's annotations ask for, and keeps the details in its status current.
 
 use crds::connector::details::AUTO_RESTART;
-use crds::{Connector, ConnectorState, Reason};
+use crds::connector::resource::Connector;
+use crds::{ConnectorState, Reason};
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 use serde_json::{Value, json};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crds::Connector;
 use crds::connector::details::ConnectorDetails;
+use crds::connector::resource::Connector;
 use kube::ResourceExt as _;
 use kube::api::{Api, ApiResource, DynamicObject, Patch, PatchParams};
 use serde::Deserialize as _;

@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 
 use crds::connector::OPERATOR_KEYS;
-use crds::{Connector, ConnectorState, Reason};
+use crds::connector::resource::Connector;
+use crds::{Connect, ConnectorState, Reason};
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 
-use super::dereference::Found;
-use super::mark;
-use crate::references::awaited;
+use super::{mark, workers};
+use crate::references::{awaited, ready_reason};
 use crate::verdict::Verdict;
+use crate::{api, connect};
 
 /// What the connector will be. The steps after this one do not read the spec.
 #[derive(Clone, Debug)]
@@ -23,7 +24,7 @@ pub(crate) struct Wanted {
     pub(crate) state: ConnectorState,
 }
 
-pub(crate) fn validate(object: &Connector, found: &Found) -> Result<Wanted, Verdict> {
+pub(crate) fn validate(object: &Connector, found: Option<&Connect>) -> Result<Wanted, Verdict> {
     let spec = &object.spec;
     if let Some(key) = spec.config.keys().find(|k| OPERATOR_KEYS.contains(&k.as_str())) {
         let text = format!(
@@ -31,30 +32,43 @@ pub(crate) fn validate(object: &Connector, found: &Found) -> Result<Wanted, Verd
         );
         return Err(Verdict::stalled(Reason::InvalidSpec, text));
     }
-    let reference = &spec.connect_ref.name;
-    let Some(connect) = &found.connect else {
-        let namespace = object.namespace().unwrap_or_default();
-        let text = format!(
-            "there is no Connect {reference} in namespace {namespace}: create it or correct spec.connectRef.name"
-        );
-        return Err(awaited(object, Reason::ConnectNotFound, text, Timestamp::now()));
-    };
-    if connect.deleting {
-        return Err(Verdict::working(
-            Reason::ConnectNotReady,
-            format!("Connect {reference} is being deleted"),
-        ));
-    }
-    if !connect.serves {
-        let text =
-            format!("waiting for Connect {reference}, which is not ready: {}", connect.reason);
-        return Err(Verdict::working(Reason::ConnectNotReady, text));
-    }
+    let connect = serving(object, found)?;
     let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
     let mut config = spec.config.clone();
     config.insert("name".to_owned(), name.clone());
     config.insert("connector.class".to_owned(), spec.class.clone());
     config.insert("tasks.max".to_owned(), spec.tasks_max.to_string());
-    mark::put(&mut config, &namespace, reference, &name);
-    Ok(Wanted { name, url: connect.url.clone(), config, state: spec.state })
+    mark::put(&mut config, &namespace, &connect, &name);
+    Ok(Wanted { name, url: connect::url(&connect, &namespace), config, state: spec.state })
+}
+
+/// Name of the Connect, if the Connector may use it and a worker is ready, even if the Connect as a whole is not what its spec asks for.
+fn serving(object: &Connector, found: Option<&Connect>) -> Result<String, Verdict> {
+    let Some(name) = object.connect_name() else {
+        let text = "the spec must have either connectRef or workers";
+        return Err(Verdict::stalled(Reason::InvalidSpec, text));
+    };
+    let Some(connect) = found else {
+        let namespace = object.namespace().unwrap_or_default();
+        let text = format!(
+            "there is no Connect {name} in namespace {namespace}: create it or correct spec.connectRef.name"
+        );
+        return Err(awaited(object, Reason::ConnectNotFound, text, Timestamp::now()));
+    };
+    if api::is_deleted(connect) {
+        let text = format!("Connect {name} is being deleted");
+        return Err(Verdict::working(Reason::ConnectNotReady, text));
+    }
+    if let Some(verdict) = workers::refusal(object, connect) {
+        return Err(verdict);
+    }
+    let status = connect.status.as_ref();
+    if status.is_some_and(|status| status.ready_replicas > 0) {
+        return Ok(name);
+    }
+    Err(workers::unready(object, connect).unwrap_or_else(|| {
+        let reason = status.map(|status| ready_reason(&status.conditions)).unwrap_or_default();
+        let text = format!("waiting for Connect {name}, which is not ready: {reason}");
+        Verdict::working(Reason::ConnectNotReady, text)
+    }))
 }

@@ -12,6 +12,7 @@ mod claims;
 mod connect_secrets;
 mod connector_config;
 mod connector_requests;
+mod connector_workers;
 mod connectors;
 mod events;
 mod identity;

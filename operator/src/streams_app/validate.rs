@@ -42,6 +42,8 @@ pub(crate) struct Wanted {
     pub(crate) has_own_topology: bool,
     /// Whether a table or step has `query: true`, or the image may have a queryable store.
     pub(crate) is_queryable: bool,
+    /// Name of the Secret with the user and the password for the schema registry.
+    pub(crate) registry_secret: Option<String>,
     pub(crate) storage: Storage,
     pub(crate) resources: Option<Resources>,
     pub(crate) image: Image,
@@ -99,6 +101,7 @@ pub(crate) fn validate(
         resets,
         has_own_topology,
         is_queryable: has_own_topology || spec.app().queryable_stores().next().is_some(),
+        registry_secret: spec.schema_registry.as_ref().and_then(|r| r.credentials_secret.clone()),
         storage: spec.storage.clone(),
         resources: spec.resources.clone(),
         image: Image::choose(spec.image.as_deref(), unedited, default_image),

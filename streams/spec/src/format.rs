@@ -58,4 +58,9 @@ pub struct SchemaRegistry {
     /// URLs of its instances, with commas between them. That of a SchemaRegistry `demo` is `http://demo-registry:8081`.
     #[schemars(length(min = 1, max = 2048))]
     pub url: String,
+    /// Name of a Secret whose key `basic.auth.user.info` has `USER:PASSWORD` for the registry. Workers read it at their start, from
+    /// the environment variable `VLTAVA_SCHEMA_REGISTRY_USER_INFO`; outside Kubernetes, set that yourself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253), regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
+    pub credentials_secret: Option<String>,
 }

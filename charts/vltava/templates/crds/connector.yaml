@@ -30,7 +30,7 @@ spec:
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Status
       type: string
-    - description: Connect that runs it.
+    - description: Connect that runs it, unless it has workers of its own.
       jsonPath: .spec.connectRef.name
       name: Connect
       type: string
@@ -59,8 +59,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: >-
-          A connector that a Connect runs. Deleting it deletes the connector from the
-          workers; a source's offsets stay.
+          A connector that a Connect runs, or that has workers of its own. Deleting it
+          deletes the connector from the workers, or stops its own; a source's offsets stay.
         properties:
           spec:
             description: What the connector should be.
@@ -97,7 +97,7 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               connectRef:
-                description: Connect that runs the connector.
+                description: Connect that runs the connector. A Connector has either this or `workers`.
                 properties:
                   name:
                     description: Name of the object, in the same namespace.
@@ -122,9 +122,72 @@ spec:
                 maximum: 1000
                 minimum: 1
                 type: integer
+              workers:
+                description: >-
+                  Workers that run this connector and no other. The operator makes the Connect
+                  `NAME-workers` for them, which goes with the Connector; its topics and volumes stay.
+                properties:
+                  clusterRef:
+                    description: Cluster that the workers use.
+                    properties:
+                      name:
+                        description: Name of the object, in the same namespace.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    required:
+                    - name
+                    type: object
+                  replicas:
+                    default: 1
+                    description: Number of workers, which share the connector's tasks.
+                    format: int32
+                    maximum: 1000
+                    minimum: 1
+                    type: integer
+                  resources:
+                    description: "CPU and memory of each worker. Default: 100m and 128Mi are requested, 1Gi is the limit."
+                    properties:
+                      limits:
+                        additionalProperties:
+                          x-kubernetes-preserve-unknown-fields: true
+                        description: What the container may use at most.
+                        maxProperties: 16
+                        type: object
+                      requests:
+                        additionalProperties:
+                          x-kubernetes-preserve-unknown-fields: true
+                        description: "What the scheduler sets aside, such as `cpu: 500m` and `memory: 1Gi`."
+                        maxProperties: 16
+                        type: object
+                    type: object
+                  storage:
+                    default:
+                      size: 10Gi
+                    description: >-
+                      Volume of each worker, as that of a Connect. It is kept when the Connector is
+                      deleted.
+                    properties:
+                      size:
+                        default: 10Gi
+                        description: >-
+                          Size of the volume, as a Kubernetes quantity such as `10Gi`. It may grow where
+                          the storage class allows expansion; no volume shrinks.
+                        maxLength: 32
+                        minLength: 1
+                        pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$
+                        type: string
+                      storageClassName:
+                        description: "Storage class of the volume. Default: the cluster's default storage class."
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    type: object
+                required:
+                - clusterRef
+                type: object
             required:
             - class
-            - connectRef
             type: object
           status:
             default:
@@ -320,12 +383,29 @@ spec:
         - spec
         type: object
         x-kubernetes-validations:
+        - message: >-
+            a Connector has either connectRef, to run on a Connect, or workers, to have its
+            own
+          rule: has(self.spec.connectRef) != has(self.spec.workers)
+        - fieldPath: .spec.workers
+          message: "workers cannot be added or taken away: offsets live with the workers; create another Connector instead"
+          rule: has(self.spec.workers) == has(oldSelf.spec.workers)
         - fieldPath: .spec.connectRef
           message: "connectRef cannot be changed once the connector exists: offsets live with the Connect; create another Connector instead"
-          rule: "!has(oldSelf.status) || !has(oldSelf.status.state) || (self.spec.connectRef.name == oldSelf.spec.connectRef.name)"
+          rule: "!has(oldSelf.status) || !has(oldSelf.status.state) || (!has(self.spec.connectRef) || !has(oldSelf.spec.connectRef) || (self.spec.connectRef.name == oldSelf.spec.connectRef.name))"
+        - fieldPath: .spec.workers.clusterRef
+          message: "clusterRef cannot be changed once the connector exists: offsets live in the cluster; create another Connector instead"
+          rule: "!has(oldSelf.status) || !has(oldSelf.status.state) || (!has(self.spec.workers) || !has(oldSelf.spec.workers) || (self.spec.workers.clusterRef.name == oldSelf.spec.workers.clusterRef.name))"
+        - fieldPath: .spec.workers.storage.storageClassName
+          message: "storageClassName cannot be changed once the connector exists: the volumes stay in their storage class"
+          rule: "!has(oldSelf.status) || !has(oldSelf.status.state) || (!has(self.spec.workers) || !has(oldSelf.spec.workers) || (has(self.spec.workers.storage.storageClassName) ? has(oldSelf.spec.workers.storage.storageClassName) && self.spec.workers.storage.storageClassName == oldSelf.spec.workers.storage.storageClassName : !has(oldSelf.spec.workers.storage.storageClassName)))"
         - fieldPath: .spec.class
           message: "class cannot be changed once the connector exists: another class does not understand the offsets; create another Connector instead"
           rule: "!has(oldSelf.status) || !has(oldSelf.status.state) || (self.spec.class == oldSelf.spec.class)"
+        - message: "the name of a Connector with workers has lower case letters, digits and '-' only, and begins with a letter: the names of its Services and pods grow from it"
+          rule: "!has(self.spec.workers) || self.metadata.name.find('^[a-z][a-z0-9-]*$') != ''"
+        - message: "the name of a Connector with workers has at most 32 characters: the names of its pods and volumes grow from it"
+          rule: "!has(self.spec.workers) || size(self.metadata.name) <= 32"
     served: true
     storage: true
     subresources:

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crds::{ConnectSpec, ConnectorSpec};
+use crds::ConnectSpec;
+use crds::connector::resource::ConnectorSpec;
 
 use crate::up::desired::Desired;
 use crate::up::memory::Memory;

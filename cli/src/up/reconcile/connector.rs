@@ -7,8 +7,9 @@ use std::sync::LazyLock;
 use connect::api::Uses;
 use connect::herder::{TRYING_AGAIN, TargetState};
 use connect::plugins::Plugins;
+use crds::ConnectorState;
 use crds::connect::{CONFIG_MAPS_DIR, SECRETS_DIR};
-use crds::{ConnectorSpec, ConnectorState};
+use crds::connector::resource::ConnectorSpec;
 
 use super::file;
 use crate::up::action::{Action, Step};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 
-use crds::ConnectorSpec;
+use crds::connector::resource::ConnectorSpec;
 
 use crate::up::files::reason;
 use crate::up::object::{Declared, Refusal};

@@ -5,7 +5,7 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use crds::streams_app::resource::StreamsAppSpec;
+use crds::streams_app::resource::{StreamsAppSpec, USER_INFO_VARIABLE};
 use streams::app::Diagnostic;
 use streams::app::spec::AppSpec;
 
@@ -13,6 +13,7 @@ use crate::up::action::{Action, Step};
 use crate::up::actual::{Actual, ActualApp, AppState};
 use crate::up::desired::Desired;
 use crate::up::object::{Declared, Place, Refusal};
+use crate::up::registry_credentials;
 use crate::up::status::{Status, count, grouped};
 use crate::up::topics::{self, Need};
 use crate::yaml::{Segment, parse_path};
@@ -95,7 +96,12 @@ pub(crate) fn compile(declared: Declared<StreamsAppSpec>) -> Result<DesiredApp, 
     let mut hasher = DefaultHasher::new();
     json.to_string().hash(&mut hasher);
     let spec = declared.spec.app();
-    match streams::app::compile_app_with(&spec, &crate::plugins::APP_FORMATS) {
+    let user_info = std::env::var(USER_INFO_VARIABLE).ok();
+    let with_credentials =
+        registry_credentials::add(&spec, user_info.as_deref()).map_err(|error| {
+            declared.refuse(&["schemaRegistry", "credentialsSecret"], error.to_string())
+        })?;
+    match streams::app::compile_app_with(&with_credentials, &crate::plugins::APP_FORMATS) {
         Ok(topology) => Ok(DesiredApp {
             topology: Arc::new(topology),
             fingerprint: hasher.finish(),

@@ -281,3 +281,31 @@ fn several_workers_are_accepted_and_a_value_from_a_secret_is_refused() {
     let expected = "pipeline.yaml:29: 'line.format' refers to a Secret or ConfigMap";
     assert!(refused[0].starts_with(expected), "{refused:?}");
 }
+
+#[test]
+fn a_connector_with_workers_runs_beside_the_others() {
+    let files = Files::new();
+    let source =
+        |name| connector(name, "FileStreamSource", "", "    file: lines.txt\n    topic: lines\n");
+    let desired = |place: &str| {
+        let cluster = format!("{HEAD}kind: Cluster\nmetadata: {{name: demo}}\nspec: {{}}\n---\n");
+        let own = source("own").replace("connectRef: {name: main}", place);
+        files.desired(&format!("{cluster}{}{own}", source("read")))
+    };
+    let plan = plan_beside(
+        &desired("workers: {clusterRef: {name: demo}, replicas: 2}"),
+        ActualConnector::default(),
+    );
+    assert_eq!(actions(&plan), ["configure connector own", "configure connector read"]);
+    for (place, message) in [
+        ("workers: {clusterRef: {name: other}}", "Cluster 'other' is not here"),
+        ("workers: {clusterRef: {name: demo}, image: mine}", "unknown field 'image'"),
+        ("workers: {clusterRef: {name: demo}}\n  connectRef: {name: main}", "either connectRef"),
+        ("tasksMax: 1", "either connectRef"),
+        ("workers: null", "'connectRef' or 'workers' is missing"),
+    ] {
+        let desired = desired(place);
+        let refusal = &desired.refused[&ObjectKey::new(Kind::Connector, "own")];
+        assert!(refusal.message.contains(message), "{place}: {refusal}");
+    }
+}

@@ -1,6 +1,6 @@
 //! What a pass over a Connector writes to its worker, and what it leaves as it is.
 
-use crds::Connector;
+use crds::connector::resource::Connector;
 
 use super::connectors::{api_with_worker, make};
 use super::*;

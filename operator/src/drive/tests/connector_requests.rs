@@ -1,6 +1,6 @@
 //! What annotations ask of a Connector.
 
-use crds::Connector;
+use crds::connector::resource::Connector;
 
 use super::connectors::{api_with_worker, make};
 use super::*;

@@ -1,12 +1,10 @@
 //! Connectors whose objects are deleted, with a worker that keeps connectors as its topics do.
 
-use crds::Connector;
+use crds::connector::resource::Connector;
 
 use super::*;
 use crate::context::Context;
 use crate::testing::FakeWorker;
-
-const SET: &str = "/apis/apps/v1/namespaces/shop/statefulsets/demo-connect";
 
 /// A Connect whose worker serves.
 pub(super) async fn api_with_worker() -> (FakeApi, FakeWorker, Context) {
@@ -19,19 +17,25 @@ pub(super) async fn api_with_worker() -> (FakeApi, FakeWorker, Context) {
     api.put(&path::<Cluster>("demo"), cluster);
     let spec = json!({"clusterRef": {"name": "demo"}});
     api.put(&path::<Connect>("demo"), object("Connect", "demo", spec));
-    one::<Connect>(&guard(&api, "demo"), &ctx).await.unwrap();
-    let mut set = api.get(SET).unwrap();
+    start_worker(&api, &ctx, "demo").await;
+    (api, worker, ctx)
+}
+
+/// Passes over a Connect, between which its one worker becomes ready.
+pub(super) async fn start_worker(api: &FakeApi, ctx: &Context, connect: &str) {
+    one::<Connect>(&guard(api, connect), ctx).await.unwrap();
+    let at = format!("/apis/apps/v1/namespaces/shop/statefulsets/{connect}-connect");
+    let mut set = api.get(&at).unwrap();
     set["metadata"]["generation"] = json!(1);
     set["status"] = json!({"observedGeneration": 1, "replicas": 1, "readyReplicas": 1, "currentRevision": "a", "updateRevision": "a"});
-    api.put(SET, set);
-    let name = "demo-connect-0";
-    let labels = json!({"vltava.dev/connect": "demo"});
+    api.put(&at, set);
+    let name = format!("{connect}-connect-0");
+    let labels = json!({"vltava.dev/connect": connect});
     let metadata = json!({"name": name, "namespace": "shop", "labels": labels});
     let status = json!({"conditions": [{"type": "Ready", "status": "True"}]});
     let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "status": status});
     api.put(&format!("/api/v1/namespaces/shop/pods/{name}"), pod);
-    look(&api, &ctx).await;
-    (api, worker, ctx)
+    one::<Connect>(&guard(api, connect), ctx).await.unwrap();
 }
 
 /// A pass over the Connect.

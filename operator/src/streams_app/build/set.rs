@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use crds::streams_app::resource::{USER_INFO_KEY, USER_INFO_VARIABLE};
 use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::{EnvVar, EnvVarSource, SecretKeySelector};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
 use super::super::names::{self, APP_FILE, QUERY_PORT};
@@ -39,7 +41,7 @@ pub(super) fn stateful_set(wanted: &Wanted) -> StatefulSet {
         container: "streams",
         image: wanted.image.name.clone(),
         args: args(wanted),
-        env: Vec::new(),
+        env: wanted.registry_secret.as_deref().map(user_info).into_iter().collect(),
         ports,
         probes: Probes { port: ADMIN_PORT, live: "/livez", ready: "/readyz" },
         resources: workload::resources(wanted.resources.as_ref(), ["100m", "128Mi"], "1Gi"),
@@ -73,6 +75,17 @@ pub(super) fn stateful_set(wanted: &Wanted) -> StatefulSet {
     let mut set = plan.object();
     set.spec.get_or_insert_default().min_ready_seconds = Some(MIN_READY_S);
     set
+}
+
+/// The kubelet reads the Secret, so neither the operator nor a worker needs the right to.
+fn user_info(secret: &str) -> EnvVar {
+    let key = SecretKeySelector {
+        name: secret.to_owned(),
+        key: USER_INFO_KEY.to_owned(),
+        optional: None,
+    };
+    let source = EnvVarSource { secret_key_ref: Some(key), ..Default::default() };
+    EnvVar { name: USER_INFO_VARIABLE.to_owned(), value: None, value_from: Some(source) }
 }
 
 fn args(wanted: &Wanted) -> Vec<String> {

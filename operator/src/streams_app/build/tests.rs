@@ -59,6 +59,16 @@ fn the_worker_reads_the_object_without_the_operators_fields() {
 }
 
 #[test]
+fn workers_get_one_key_of_the_registrys_secret() {
+    let registry = serde_json::json!({"url": "http://r", "credentialsSecret": "login"});
+    let set = children(&app(|o| o["spec"]["schemaRegistry"] = registry)).set;
+    let env = set.spec.unwrap().template.spec.unwrap().containers.remove(0).env.unwrap();
+    let expected = serde_json::json!({"name": "VLTAVA_SCHEMA_REGISTRY_USER_INFO",
+        "valueFrom": {"secretKeyRef": {"name": "login", "key": "basic.auth.user.info"}}});
+    assert_eq!(serde_json::json!(env.last()), expected);
+}
+
+#[test]
 fn a_new_operator_gives_its_image_to_an_edited_app_only() {
     let running = Live { set: Some(children(&app(|_| ())).set), ..live(Topics::There) };
     let image = |app| validate(&app, &running, "vltava:2", |_| Vec::new()).unwrap().image.name;

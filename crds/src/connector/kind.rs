@@ -1,0 +1,81 @@
+//! What Kubernetes knows of the kind beside its spec: names, columns, and rules of the whole object.
+
+/// Makes `Connector` of a `ConnectorSpec`: of today's, and of that of release 0.1.
+macro_rules! connector {
+    ($($spec:tt)*) => {
+        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, kube::CustomResource)]
+        #[serde(deny_unknown_fields, rename_all = "camelCase")]
+        #[kube(
+            group = "vltava.dev",
+            version = "v1alpha1",
+            kind = "Connector",
+            namespaced,
+            status = "ConnectorStatus",
+            derive = "PartialEq",
+            shortname = "vctr",
+            category = "vltava",
+            doc = "A connector that a Connect runs, or that has workers of its own. Deleting it deletes the connector from the workers, or stops its own; a source's offsets stay.",
+            scale(spec_replicas_path = ".spec.tasksMax", status_replicas_path = ".status.taskCount"),
+            printcolumn(
+                name = "Ready",
+                type_ = "string",
+                json_path = ".status.conditions[?(@.type==\"Ready\")].status",
+                description = "Whether the connector and its tasks run as the spec asks."
+            ),
+            printcolumn(
+                name = "Status",
+                type_ = "string",
+                json_path = ".status.conditions[?(@.type==\"Ready\")].reason",
+                description = "Why, in a word."
+            ),
+            printcolumn(
+                name = "Connect",
+                type_ = "string",
+                json_path = ".spec.connectRef.name",
+                description = "Connect that runs it, unless it has workers of its own."
+            ),
+            printcolumn(
+                name = "State",
+                type_ = "string",
+                json_path = ".status.state",
+                description = "State that the workers report."
+            ),
+            printcolumn(
+                name = "Tasks",
+                type_ = "string",
+                json_path = ".status.tasksRunning",
+                description = "Running tasks of all."
+            ),
+            printcolumn(
+                name = "Class",
+                type_ = "string",
+                json_path = ".spec.class",
+                description = "Connector class.",
+                priority = 1
+            ),
+            printcolumn(
+                name = "Age",
+                type_ = "date",
+                json_path = ".metadata.creationTimestamp",
+                description = "Since the object was created."
+            ),
+            printcolumn(
+                name = "Message",
+                type_ = "string",
+                json_path = ".status.conditions[?(@.type==\"Ready\")].message",
+                description = "Why, for people."
+            )
+        )]
+        #[kube(validation = crate::connector::rules::one_place())]
+        #[kube(validation = crate::connector::rules::same_kind_of_place())]
+        #[kube(validation = crate::connector::rules::same_connect())]
+        #[kube(validation = crate::connector::rules::same_cluster())]
+        #[kube(validation = crate::connector::rules::same_storage_class())]
+        #[kube(validation = crate::connector::rules::same_class())]
+        #[kube(validation = crate::connector::rules::name_of_a_service())]
+        #[kube(validation = crate::connector::rules::short_name())]
+        $($spec)*
+    };
+}
+
+pub(super) use connector;

@@ -1,0 +1,115 @@
+//! The Connect of a Connector that has workers of its own. The Connector owns it, so Kubernetes deletes it with the Connector.
+//!
+//! It is created and replaced, not applied: an apply would take over a Connect that somebody has just made under that name.
+
+use std::collections::BTreeMap;
+
+use crds::connector::resource::{Connector, Workers, workers_name};
+use crds::{Connect, ConnectSpec, Reason};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use kube::{Resource as _, ResourceExt as _};
+
+use crate::api::{self, ApiFailure};
+use crate::context::Context;
+use crate::drive::Reconciled as _;
+use crate::labels::Labels;
+use crate::verdict::{self, Verdict};
+
+/// Label of the Connect that belongs to a Connector.
+const OWNER_KEY: &str = "vltava.dev/connector";
+
+/// Makes or changes the Connect, if the Connector has workers. Gives the Connect as it is then.
+pub(super) async fn apply(
+    object: &Connector,
+    found: Option<Connect>,
+    ctx: &Context,
+) -> Result<Option<Connect>, ApiFailure> {
+    let Some(next) = next(object, found.as_ref()) else { return Ok(found) };
+    let written = match found {
+        None => api::create(&ctx.client, Connector::MANAGER, &next).await?,
+        Some(_) => api::replace(&ctx.client, Connector::MANAGER, &next).await?,
+    };
+    Ok(Some(written))
+}
+
+/// The Connect to write, if one has to be written.
+fn next(object: &Connector, found: Option<&Connect>) -> Option<Connect> {
+    let workers = object.spec.workers.as_ref().filter(|_| object.spec.connect_ref.is_none())?;
+    let Some(found) = found else {
+        let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
+        let labels = Labels { owner_key: OWNER_KEY, owner: &name, component: "connect" };
+        let metadata =
+            labels.meta(workers_name(&name), &namespace, object.controller_owner_ref(&()));
+        return Some(Connect { metadata, spec: spec(workers, None), status: None });
+    };
+    let spec = spec(workers, Some(&found.spec));
+    let is_due = spec != found.spec && refusal(object, found).is_none() && !api::is_deleted(found);
+    is_due.then(|| Connect { spec, ..found.clone() })
+}
+
+/// Image and configuration stay as whoever may edit the Connect has set them.
+fn spec(workers: &Workers, found: Option<&ConnectSpec>) -> ConnectSpec {
+    ConnectSpec {
+        cluster_ref: workers.cluster_ref.clone(),
+        replicas: workers.replicas,
+        storage: workers.storage.clone(),
+        resources: workers.resources.clone(),
+        config: found.map_or_else(BTreeMap::new, |found| found.config.clone()),
+        image: found.and_then(|found| found.image.clone()),
+    }
+}
+
+/// Why the Connector may not use this Connect: it needs its own and this is not, or this is another Connector's own.
+pub(super) fn refusal(object: &Connector, connect: &Connect) -> Option<Verdict> {
+    let name = connect.name_any();
+    match owner(connect) {
+        Some(owner) if Some(&owner.uid) == object.metadata.uid.as_ref() => None,
+        Some(owner) if owner.name == object.name_any() => Some(Verdict::working(
+            Reason::ConnectNotReady,
+            format!(
+                "waiting for Connect {name} of an earlier Connector of this name to be deleted"
+            ),
+        )),
+        Some(owner) => Some(Verdict::stalled(
+            Reason::Conflict,
+            format!(
+                "Connect {name} runs Connector {} and no other: use another Connect",
+                owner.name
+            ),
+        )),
+        None if object.spec.workers.is_some() => Some(Verdict::stalled(
+            Reason::Conflict,
+            format!(
+                "Connect {name} exists and does not belong to this Connector: create the Connector under another name, or delete that \
+                 Connect, whose topics and volumes the new workers then get"
+            ),
+        )),
+        None => None,
+    }
+}
+
+fn owner(connect: &Connect) -> Option<&OwnerReference> {
+    let mut owners = connect.owner_references().iter();
+    owners.find(|owner| owner.kind == Connector::KIND && owner.api_version.starts_with(crds::GROUP))
+}
+
+/// What the Connector says while its own workers are not as its spec asks. Nobody has written their Connect, so nobody looks there.
+pub(super) fn unready(object: &Connector, connect: &Connect) -> Option<Verdict> {
+    object.spec.workers.as_ref()?;
+    let generation = connect.metadata.generation;
+    let status = connect.status.as_ref().filter(|status| status.observed_generation == generation);
+    let conditions = status.map(|status| status.conditions.as_slice()).unwrap_or_default();
+    if verdict::is_ready(conditions, generation) {
+        return None;
+    }
+    let ready = conditions.iter().find(|condition| condition.type_ == "Ready");
+    let why = ready.map_or("waiting for the operator", |ready| ready.message.as_str());
+    let text = format!("Connect {}: {why}", connect.name_any());
+    Some(match verdict::is_stalled(conditions) {
+        true => Verdict::stalled(Reason::ConnectNotReady, text),
+        false => Verdict::working(Reason::ConnectNotReady, text),
+    })
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,76 @@
+use serde_json::{Value, json};
+
+use super::*;
+
+fn connector(name: &str, uid: &str, mut spec: Value) -> Connector {
+    spec["class"] = json!("FileStreamSink");
+    let metadata = json!({"name": name, "namespace": "shop", "uid": uid});
+    let object = json!({"apiVersion": crds::API_VERSION, "kind": "Connector", "metadata": metadata, "spec": spec});
+    serde_json::from_value(object).unwrap()
+}
+
+fn with_workers(uid: &str, replicas: i32) -> Connector {
+    let workers = json!({"clusterRef": {"name": "demo"}, "replicas": replicas});
+    connector("out", uid, json!({"workers": workers}))
+}
+
+fn made() -> Connect {
+    next(&with_workers("u", 1), None).unwrap()
+}
+
+#[test]
+fn annotations_of_the_connector_give_its_workers_no_secrets() {
+    let mut object = with_workers("u", 1);
+    object.annotations_mut().insert(crds::connect::SECRETS.to_owned(), "shop".to_owned());
+    assert_eq!(next(&object, None), Some(made()));
+    assert!(made().annotations().is_empty());
+}
+
+#[test]
+fn a_change_keeps_what_others_have_set() {
+    let mut found = made();
+    found.annotations_mut().insert(crds::connect::SECRETS.to_owned(), "shop".to_owned());
+    found.spec.image = Some("mine:1".to_owned());
+    found.spec.config.insert("offset.flush.interval.ms".to_owned(), "5".to_owned());
+    assert_eq!(next(&with_workers("u", 1), Some(&found)), None);
+    let changed = next(&with_workers("u", 2), Some(&found));
+    found.spec.replicas = 2;
+    assert_eq!(changed, Some(found));
+}
+
+#[test]
+fn only_its_owner_uses_or_changes_a_connect() {
+    let mut of_nobody = made();
+    of_nobody.metadata.owner_references = None;
+    let guest = connector("in", "v", json!({"connectRef": {"name": "out-workers"}}));
+    for (object, connect, reason) in [
+        (with_workers("u", 1), made(), None),
+        (with_workers("u", 2), of_nobody.clone(), Some(Reason::Conflict)),
+        (with_workers("later", 2), made(), Some(Reason::ConnectNotReady)),
+        (guest.clone(), made(), Some(Reason::Conflict)),
+        (guest, of_nobody, None),
+    ] {
+        assert_eq!(refusal(&object, &connect).map(|verdict| verdict.reason()), reason);
+        assert_eq!(next(&object, Some(&connect)), None);
+    }
+}
+
+#[test]
+fn the_connector_repeats_what_its_connect_says_of_this_generation() {
+    let said = |verdict: Verdict, generation| {
+        let now = k8s_openapi::apimachinery::pkg::apis::meta::v1::Time(Default::default());
+        let mut connect = made();
+        connect.metadata.generation = Some(2);
+        let status = connect.status.insert(crds::ConnectStatus::default());
+        status.observed_generation = Some(generation);
+        status.conditions = verdict.conditions(&[], Some(generation), now);
+        unready(&with_workers("u", 1), &connect)
+    };
+    let stalled = || Verdict::stalled(Reason::ClusterNotFound, "no Cluster");
+    let repeated = Verdict::stalled(Reason::ConnectNotReady, "Connect out-workers: no Cluster");
+    assert_eq!(said(stalled(), 2), Some(repeated));
+    assert_eq!(said(Verdict::ready("1 worker serves"), 2), None);
+    for earlier in [stalled(), Verdict::ready("1 worker serves")] {
+        assert!(matches!(said(earlier, 1), Some(Verdict::Working(..))));
+    }
+}
