@@ -48,7 +48,8 @@ async fn has_superseded_rows(cluster: &Cluster) -> bool {
 }
 
 async fn crash_compact_and_restore() {
-    let mut cluster = Cluster::start_with(&[("log.cleaner.backoff.ms", "10")]).await;
+    let often = [("log.cleaner.backoff.ms", "10"), ("log.retention.check.interval.ms", "100")];
+    let mut cluster = Cluster::start_with(&often).await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     // All batches of the worker are then so small that a commit takes several requests.
     configure(&cluster, "word-counts", &[("max.message.bytes", "2000")]).await;
