@@ -1,5 +1,9 @@
 //! The checks of sinks.
 
+mod pressure;
+#[cfg(test)]
+mod tests;
+
 use std::path::Path;
 use std::sync::Arc;
 
@@ -11,7 +15,7 @@ use connect_api::{
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 
-use crate::{definition, in_time};
+use crate::{BACK_OFF, MAX_BUFFERED, definition, in_time};
 
 /// Records of each batch.
 const BATCH: i64 = 10;
@@ -26,12 +30,27 @@ pub trait SinkUnderTest: Send {
     /// The record at this offset of partition 0 of the topic that the test has chosen.
     fn record(&self, offset: i64) -> SinkRecord;
 
-    /// The offsets of the records that the system has, in any order; one that it has twice counts twice.
+    /// The offsets of the records that the system has; one that it has twice counts twice.
     fn stored(&self) -> BoxFuture<'_, Vec<i64>>;
 
     /// Whether a record that is written again is there once.
     fn writes_once(&self) -> bool {
         false
+    }
+
+    /// Whether [`SinkUnderTest::stored`] gives the records in the order in which they were written.
+    fn keeps_order(&self) -> bool {
+        false
+    }
+
+    /// Makes writes to the system wait until what is returned is dropped, if the test can do that.
+    fn stall(&self) -> BoxFuture<'_, Option<Box<dyn Send>>> {
+        Box::pin(std::future::ready(None))
+    }
+
+    /// The most records that a task with this configuration takes while its system is stalled.
+    fn max_buffered(&self) -> usize {
+        MAX_BUFFERED
     }
 
     /// A record at this offset that the system does not take, if there is one such.
@@ -64,7 +83,7 @@ struct Running {
     next: i64,
 }
 
-/// Checks that a sink has everything in its system that it lets be committed, however its tasks end.
+/// Checks that a sink has everything in its system that it lets be committed, however its tasks end or wait.
 ///
 /// # Panics
 /// When it does not.
@@ -91,7 +110,8 @@ pub async fn check_sink(test: &mut dyn SinkUnderTest) {
         let stored = test.stored().await.len();
         assert_eq!(stored as i64, 2 * BATCH, "records that were sent again are there twice");
     }
-    reports_what_it_cannot_write(test).await;
+    let committed = pressure::check(test, 2 * BATCH).await;
+    reports_what_it_cannot_write(test, committed).await;
 }
 
 /// What a worker consumes from where the task stands.
@@ -124,6 +144,7 @@ async fn put(running: &mut Running, records: Vec<SinkRecord>) {
     let putting = async {
         while let Err(error) = running.task.put(&records).await {
             assert!(error.is_retriable(), "records are refused: {error}");
+            tokio::time::sleep(BACK_OFF).await;
         }
     };
     in_time("putting records", putting).await;
@@ -154,8 +175,7 @@ async fn holds(test: &dyn SinkUnderTest, expected: std::ops::Range<i64>) {
     assert!(missing.is_empty(), "{missing:?} are committed, and not in the system");
 }
 
-async fn reports_what_it_cannot_write(test: &dyn SinkUnderTest) {
-    let at = 2 * BATCH;
+async fn reports_what_it_cannot_write(test: &dyn SinkUnderTest, at: i64) {
     let Some(bad) = test.bad_record(at) else { return };
     let mut running = start(test, at).await;
     put(&mut running, vec![bad, test.record(at + 1)]).await;

@@ -1,5 +1,9 @@
 //! The checks of sources.
 
+mod pressure;
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
@@ -12,7 +16,7 @@ use connect_api::{
 };
 use futures_util::future::BoxFuture;
 
-use crate::{definition, in_time};
+use crate::{BACK_OFF, MAX_BUFFERED, definition, in_time};
 
 /// Things in the system behind the source when the checks begin.
 const FIRST: usize = 20;
@@ -28,6 +32,16 @@ pub trait SourceUnderTest: Send {
 
     /// Adds so many things to the system, of which each is to become one record, in this order.
     fn add(&mut self, count: usize) -> BoxFuture<'_, ()>;
+
+    /// The most records that a task with this configuration gives in one poll, or reads ahead. The backlog of a check is three times that.
+    fn max_buffered(&self) -> usize {
+        MAX_BUFFERED
+    }
+
+    /// How many things tasks have fetched from the system so far, if it can say. One that was fetched twice counts twice.
+    fn handed_out(&self) -> Option<usize> {
+        None
+    }
 }
 
 /// The offsets that Kafka has of a source.
@@ -51,7 +65,7 @@ fn content(record: &SourceRecord) -> (SchemaAndValue, SchemaAndValue) {
     (record.record.key.clone(), record.record.value.clone())
 }
 
-/// Checks that a source gives each thing as a record, in order, and goes on after any of them.
+/// Checks that a source gives each thing as a record, in order, goes on after any of them, and waits while it is not polled.
 ///
 /// # Panics
 /// When it does not.
@@ -60,7 +74,8 @@ pub async fn check_source(test: &mut dyn SourceUnderTest) {
     let all = read(&mut *start(test, Committed::default()).await, FIRST).await;
     goes_on_after_each_record(test, &all).await;
     loses_nothing_when_polls_are_dropped(test, &all).await;
-    reads_what_comes_later(test, &all).await;
+    let offsets = reads_what_comes_later(test, &all).await;
+    pressure::check(test, offsets).await;
 }
 
 async fn start(test: &dyn SourceUnderTest, offsets: Committed) -> Box<dyn SourceTask> {
@@ -76,15 +91,20 @@ async fn start(test: &dyn SourceUnderTest, offsets: Committed) -> Box<dyn Source
     task
 }
 
+async fn poll(task: &mut dyn SourceTask) -> Vec<SourceRecord> {
+    match task.poll().await {
+        Ok(polled) if !polled.is_empty() => return polled,
+        Err(error) if !error.is_retriable() => panic!("a poll fails: {error}"),
+        _ => tokio::time::sleep(BACK_OFF).await,
+    }
+    Vec::new()
+}
+
 async fn read(task: &mut dyn SourceTask, count: usize) -> Vec<SourceRecord> {
     let mut records = Vec::new();
     let reading = async {
         while records.len() < count {
-            match task.poll().await {
-                Ok(polled) => records.extend(polled),
-                Err(error) if error.is_retriable() => {}
-                Err(error) => panic!("a poll fails: {error}"),
-            }
+            records.extend(poll(task).await);
         }
     };
     in_time("reading", reading).await;
@@ -123,16 +143,18 @@ async fn loses_nothing_when_polls_are_dropped(test: &dyn SourceUnderTest, all: &
     assert!(same, "records are missing, or come twice, where polls were dropped");
 }
 
-async fn reads_what_comes_later(test: &mut dyn SourceUnderTest, all: &[SourceRecord]) {
+/// Returns the offsets after what it has added.
+async fn reads_what_comes_later(test: &mut dyn SourceUnderTest, all: &[SourceRecord]) -> Committed {
     let mut offsets = Committed::default();
     all.iter().for_each(|record| offsets.take(record));
-    let mut task = start(test, offsets).await;
+    let mut task = start(test, offsets.clone()).await;
     let nothing = in_time("a poll without anything new", task.poll()).await;
     let nothing = nothing.unwrap_or_else(|error| panic!("a poll without anything new: {error}"));
     assert!(nothing.is_empty(), "after the last offset the last record comes again");
     test.add(MORE).await;
-    read(&mut *task, MORE).await;
+    read(&mut *task, MORE).await.iter().for_each(|record| offsets.take(record));
     let committed = in_time("noting a commit", task.committed()).await;
     committed.unwrap_or_else(|error| panic!("noting a commit fails: {error}"));
     in_time("stopping", task.stop()).await;
+    offsets
 }

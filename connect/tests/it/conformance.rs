@@ -30,7 +30,9 @@ impl SourceUnderTest for FileSource {
     }
 
     fn config(&self) -> Config {
-        config(&self.file)
+        let mut config = config(&self.file);
+        config.insert("batch.size".to_owned(), "7".to_owned());
+        config
     }
 
     fn add(&mut self, count: usize) -> BoxFuture<'_, ()> {
@@ -80,6 +82,10 @@ impl SinkUnderTest for FileSink {
     }
 
     fn writes_once(&self) -> bool {
+        true
+    }
+
+    fn keeps_order(&self) -> bool {
         true
     }
 }

@@ -54,6 +54,15 @@ impl SinkUnderTest for Database {
         true
     }
 
+    fn stall(&self) -> BoxFuture<'_, Option<Box<dyn Send>>> {
+        Box::pin(async {
+            // The lock ends with this session.
+            let mut client = self.client().await;
+            client.run(self.either("BEGIN; LOCK TABLE items", "LOCK TABLES items WRITE")).await;
+            Some(Box::new(client) as Box<dyn Send>)
+        })
+    }
+
     fn bad_record(&self, offset: i64) -> Option<SinkRecord> {
         Some(consumed(item(offset as i32, Some("too long")), offset))
     }

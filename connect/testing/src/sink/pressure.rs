@@ -1,0 +1,84 @@
+//! The checks of a sink that is paused, and of one whose system is slow.
+
+use std::pin::pin;
+
+use super::{BATCH, Running, SinkUnderTest, close, flush, holds, put_up_to, start};
+use crate::{PAUSE, in_time};
+
+/// The system has the records below `committed`, and no others. Returns the offset of which the same holds afterwards.
+pub(super) async fn check(test: &dyn SinkUnderTest, committed: i64) -> i64 {
+    let mut running = start(test, committed).await;
+    goes_on_after_pauses(test, &mut running).await;
+    commits_nothing_early(test, &mut running).await;
+    holds_the_worker_back(test, &mut running).await;
+    let end = running.next;
+    close(running).await;
+    end
+}
+
+/// A pause may begin with records that are not flushed, and a commit may be due before it ends.
+async fn goes_on_after_pauses(test: &dyn SinkUnderTest, running: &mut Running) {
+    for commits in [false, true] {
+        let from = running.next;
+        put_up_to(test, running, from + BATCH).await;
+        tokio::time::sleep(PAUSE).await;
+        if commits {
+            has_everything(test, running, "in a pause").await;
+        }
+        put_up_to(test, running, from + 2 * BATCH).await;
+        has_everything(test, running, "after a pause").await;
+    }
+}
+
+async fn commits_nothing_early(test: &dyn SinkUnderTest, running: &mut Running) {
+    let Some(stall) = in_time("stalling the system", test.stall()).await else { return };
+    let from = running.next;
+    let writing = async {
+        put_up_to(test, running, from + BATCH).await;
+        flush(running).await
+    };
+    if let Some(end) = while_stalled(stall, writing).await {
+        assert!(end <= from, "{end} may be committed, and the system took nothing from {from} on");
+    }
+    has_everything(test, running, "after the system was slow").await;
+}
+
+/// A task holds the worker back by a `put` that waits, or that fails with a retriable error.
+async fn holds_the_worker_back(test: &dyn SinkUnderTest, running: &mut Running) {
+    let Some(stall) = in_time("stalling the system", test.stall()).await else { return };
+    let most = test.max_buffered();
+    let end = running.next + most as i64 + 1;
+    let writing = async {
+        while running.next < end {
+            let next = running.next + BATCH;
+            put_up_to(test, running, next).await;
+        }
+    };
+    let took_all = while_stalled(stall, writing).await.is_some();
+    assert!(!took_all, "the task takes more than {most} records while its system takes none");
+    has_everything(test, running, "after the system was slow").await;
+}
+
+/// Runs a call to its end, and ends the stall after [`PAUSE`]. Returns the call's result if it did not have to wait for that.
+async fn while_stalled<T>(stall: Box<dyn Send>, call: impl Future<Output = T>) -> Option<T> {
+    let mut call = pin!(call);
+    let early = tokio::time::timeout(PAUSE, &mut call).await.ok();
+    drop(stall);
+    if early.is_none() {
+        call.await;
+    }
+    early
+}
+
+/// Flushes, and checks that the system has all that was put.
+async fn has_everything(test: &dyn SinkUnderTest, running: &mut Running, when: &str) {
+    let end = running.next;
+    assert_eq!(flush(running).await, end, "{when} a flush lets less be committed than was put");
+    holds(test, 0..end).await;
+    let stored = in_time("looking into the system", test.stored()).await;
+    let is_once = stored.len() as i64 == end;
+    assert!(is_once || !test.writes_once(), "{when} records are there twice");
+    let mut seen = std::collections::BTreeSet::new();
+    let is_in_order = stored.iter().filter(|offset| seen.insert(**offset)).is_sorted();
+    assert!(is_in_order || !test.keeps_order(), "{when} records are in another order: {stored:?}");
+}

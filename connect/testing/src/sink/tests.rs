@@ -1,0 +1,174 @@
+//! A sink that writes a list, with one mistake for each check of pauses and back-pressure.
+
+use std::time::Instant;
+
+use connect_api::config::ConfigDef;
+use connect_api::{ConnectRecord, Connector, RawRecord};
+
+use super::*;
+use crate::PAUSE;
+
+/// The task writes before it takes more, once it holds so many records.
+const BUFFER: usize = 30;
+
+#[derive(Clone, Copy, PartialEq)]
+enum Mistake {
+    DropsItsBufferWhenIdle,
+    OvertakesItsBufferWhenIdle,
+    DoesNotWaitForItsFlush,
+    BuffersWithoutLimit,
+    KeepsWhatItRefuses,
+}
+
+#[derive(Clone, Default)]
+struct List {
+    mistake: Option<Mistake>,
+    /// Takes no writes while it is locked.
+    system: Arc<tokio::sync::Mutex<Vec<i64>>>,
+    /// Of a task.
+    buffer: Vec<i64>,
+    last_put: Option<Instant>,
+}
+
+impl List {
+    fn take(&mut self, records: &[SinkRecord]) -> Result<(), ConnectError> {
+        let offsets = records.iter().map(|record| record.offset);
+        if self.buffer.len() >= BUFFER && self.mistake != Some(Mistake::BuffersWithoutLimit) {
+            let Ok(mut system) = self.system.try_lock() else {
+                if self.mistake == Some(Mistake::KeepsWhatItRefuses) {
+                    self.buffer.extend(offsets);
+                }
+                return Err(ConnectError::retriable("the system is busy"));
+            };
+            system.append(&mut self.buffer);
+        }
+        let was_idle =
+            self.last_put.replace(Instant::now()).is_some_and(|at| at.elapsed() >= PAUSE);
+        let held = self.buffer.len();
+        self.buffer.extend(offsets);
+        match self.mistake {
+            Some(Mistake::DropsItsBufferWhenIdle) if was_idle => drop(self.buffer.drain(..held)),
+            Some(Mistake::OvertakesItsBufferWhenIdle) if was_idle => self.buffer.rotate_left(held),
+            _ => {}
+        }
+        Ok(())
+    }
+}
+
+impl Connector for List {
+    fn config_def(&self) -> ConfigDef {
+        ConfigDef::new()
+    }
+
+    fn task_configs(&self, config: &Config, _max_tasks: u32) -> Result<Vec<Config>, ConnectError> {
+        Ok(vec![config.clone()])
+    }
+
+    fn task_class(&self) -> &'static str {
+        "List"
+    }
+}
+
+impl SinkConnector for List {
+    fn task(&self) -> Box<dyn SinkTask> {
+        Box::new(self.clone())
+    }
+}
+
+impl SinkTask for List {
+    fn start<'a>(
+        &'a mut self,
+        _context: SinkTaskContext,
+        _config: &'a Config,
+    ) -> BoxFuture<'a, Result<(), ConnectError>> {
+        Box::pin(async { Ok(()) })
+    }
+
+    fn put<'a>(&'a mut self, records: &'a [SinkRecord]) -> BoxFuture<'a, Result<(), ConnectError>> {
+        Box::pin(std::future::ready(self.take(records)))
+    }
+
+    fn pre_commit<'a>(
+        &'a mut self,
+        offsets: &'a SinkOffsets,
+    ) -> BoxFuture<'a, Result<SinkOffsets, ConnectError>> {
+        Box::pin(async move {
+            let is_busy = self.system.try_lock().is_err();
+            if !is_busy || self.mistake != Some(Mistake::DoesNotWaitForItsFlush) {
+                self.system.lock().await.append(&mut self.buffer);
+            }
+            Ok(offsets.clone())
+        })
+    }
+}
+
+impl SinkUnderTest for List {
+    fn connector(&self) -> Box<dyn SinkConnector> {
+        Box::new(self.clone())
+    }
+
+    fn config(&self) -> Config {
+        Config::new()
+    }
+
+    fn record(&self, offset: i64) -> SinkRecord {
+        let original = TopicPartition::new("numbers", 0);
+        SinkRecord { record: ConnectRecord::default(), original, offset, raw: RawRecord::default() }
+    }
+
+    fn stored(&self) -> BoxFuture<'_, Vec<i64>> {
+        Box::pin(async { self.system.lock().await.clone() })
+    }
+
+    fn writes_once(&self) -> bool {
+        true
+    }
+
+    fn keeps_order(&self) -> bool {
+        true
+    }
+
+    fn stall(&self) -> BoxFuture<'_, Option<Box<dyn Send>>> {
+        let locking = Arc::clone(&self.system).lock_owned();
+        Box::pin(async { Some(Box::new(locking.await) as Box<dyn Send>) })
+    }
+}
+
+async fn check(mistake: Mistake) {
+    check_sink(&mut List { mistake: Some(mistake), ..List::default() }).await;
+}
+
+#[tokio::test]
+async fn a_sink_without_a_mistake_conforms() {
+    check_sink(&mut List::default()).await;
+}
+
+#[tokio::test]
+#[should_panic(expected = "29] are committed, and not in the system")]
+async fn a_loss_in_a_pause_is_found() {
+    check(Mistake::DropsItsBufferWhenIdle).await;
+}
+
+#[tokio::test]
+#[should_panic(expected = "after a pause records are in another order")]
+async fn another_order_after_a_pause_is_found() {
+    check(Mistake::OvertakesItsBufferWhenIdle).await;
+}
+
+#[tokio::test]
+#[should_panic(expected = "may be committed, and the system took nothing")]
+async fn a_commit_ahead_of_a_slow_system_is_found() {
+    check(Mistake::DoesNotWaitForItsFlush).await;
+}
+
+#[tokio::test]
+#[should_panic(expected = "takes more than 100 records while its system takes none")]
+async fn a_buffer_without_a_limit_is_found() {
+    check(Mistake::BuffersWithoutLimit).await;
+}
+
+#[tokio::test]
+#[should_panic(expected = "after the system was slow records are there twice")]
+async fn keeping_refused_records_is_found() {
+    check(Mistake::KeepsWhatItRefuses).await;
+}

@@ -1,0 +1,80 @@
+//! The checks of a source that is not polled for a while, because it is paused or because Kafka takes no more.
+
+use connect_api::{SourceRecord, SourceTask};
+
+use super::{Committed, MORE, SourceUnderTest, content, poll, read, start};
+use crate::{PAUSE, in_time};
+
+/// `offsets` are those of the last thing that the system has.
+pub(super) async fn check(test: &mut dyn SourceUnderTest, offsets: Committed) {
+    let count = 3 * test.max_buffered();
+    test.add(count).await;
+    let backlog = gives_a_backlog_in_parts(test, offsets.clone(), count).await;
+    goes_on_after_a_pause(test, offsets, &backlog).await;
+}
+
+/// A worker can hold back between two polls only.
+async fn gives_a_backlog_in_parts(
+    test: &dyn SourceUnderTest,
+    offsets: Committed,
+    count: usize,
+) -> Vec<SourceRecord> {
+    let (mut task, mut backlog) = (start(test, offsets).await, Vec::new());
+    let most = test.max_buffered();
+    while backlog.len() < count {
+        let polled = next_records(&mut *task).await;
+        let size = polled.len();
+        assert!(size <= most, "one poll gives {size} records, and a task may hold {most}");
+        backlog.extend(polled);
+    }
+    assert_eq!(backlog.len(), count, "more records than there are things");
+    in_time("stopping", task.stop()).await;
+    backlog
+}
+
+/// The pause comes in the middle of the backlog, and things are added meanwhile.
+async fn goes_on_after_a_pause(
+    test: &mut dyn SourceUnderTest,
+    mut offsets: Committed,
+    backlog: &[SourceRecord],
+) {
+    const DIFFERENT: &str = "records are missing, or come in another order, after a pause";
+    let before = test.handed_out();
+    let mut task = start(test, offsets.clone()).await;
+    let mut found = next_records(&mut *task).await;
+    test.add(MORE).await;
+    tokio::time::sleep(PAUSE).await;
+    if let Some((before, now)) = before.zip(test.handed_out()) {
+        let (held, most) = (now.saturating_sub(before + found.len()), test.max_buffered());
+        assert!(held <= most, "a task that is not polled reads {held} ahead, and may hold {most}");
+    }
+    while found.len() < backlog.len() + MORE {
+        found.extend(next_records(&mut *task).await);
+        // After each poll, so as not to wait for records that are lost.
+        let same = found.iter().zip(backlog).all(|(one, other)| content(one) == content(other));
+        assert!(same, "{DIFFERENT}");
+    }
+    in_time("stopping", task.stop()).await;
+
+    backlog.iter().for_each(|record| offsets.take(record));
+    let mut unpaused = start(test, offsets).await;
+    let added = read(&mut *unpaused, MORE).await;
+    assert!(
+        found[backlog.len()..].iter().map(content).eq(added.iter().map(content)),
+        "{DIFFERENT}"
+    );
+    in_time("stopping", unpaused.stop()).await;
+}
+
+/// The first poll that is not empty.
+async fn next_records(task: &mut dyn SourceTask) -> Vec<SourceRecord> {
+    let polling = async {
+        loop {
+            let polled = poll(task).await;
+            if !polled.is_empty() {
+                return polled;
+            }
+        }
+    };
+    in_time("reading a backlog", polling).await
+}

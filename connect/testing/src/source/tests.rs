@@ -1,0 +1,147 @@
+//! A source that counts, with one mistake for each check of pauses and back-pressure.
+
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+use connect_api::config::ConfigDef;
+use connect_api::{ConnectError, ConnectRecord, Connector, Schema, Value};
+
+use super::*;
+
+const POLL_SIZE: usize = 4;
+
+#[derive(Clone, Copy, PartialEq)]
+enum Mistake {
+    GivesAllAtOnce,
+    ReadsAllAhead,
+    /// When something new comes while things wait.
+    DropsTheOldest,
+    /// When something new comes while things wait.
+    GivesTheNewestFirst,
+}
+
+#[derive(Clone, Default)]
+struct Counter {
+    mistake: Option<Mistake>,
+    things: Arc<AtomicUsize>,
+    handed_out: Arc<AtomicUsize>,
+    /// Of a task: the things that it knows of and has not given yet, and the first that it does not know of.
+    waiting: Vec<usize>,
+    next: usize,
+}
+
+impl Counter {
+    fn take_batch(&mut self) -> Vec<usize> {
+        let new = self.next..self.things.load(Relaxed);
+        let overflows = !new.is_empty() && !self.waiting.is_empty();
+        self.next = new.end;
+        self.waiting.extend(new.clone());
+        match self.mistake {
+            Some(Mistake::DropsTheOldest) if overflows => _ = self.waiting.remove(0),
+            Some(Mistake::GivesTheNewestFirst) if overflows => self.waiting.reverse(),
+            _ => {}
+        }
+        let most =
+            if self.mistake == Some(Mistake::GivesAllAtOnce) { usize::MAX } else { POLL_SIZE };
+        let size = most.min(self.waiting.len());
+        let fetched = if self.mistake == Some(Mistake::ReadsAllAhead) { new.len() } else { size };
+        self.handed_out.fetch_add(fetched, Relaxed);
+        self.waiting.drain(..size).collect()
+    }
+}
+
+fn record(thing: usize) -> SourceRecord {
+    let value = SchemaAndValue::new(Schema::string(), Value::string(&thing.to_string()));
+    SourceRecord {
+        record: ConnectRecord { value, ..ConnectRecord::default() },
+        source_partition: Arc::default(),
+        source_offset: OffsetMap::from_iter([("next".to_owned(), (thing + 1).into())]),
+    }
+}
+
+impl Connector for Counter {
+    fn config_def(&self) -> ConfigDef {
+        ConfigDef::new()
+    }
+
+    fn task_configs(&self, config: &Config, _max_tasks: u32) -> Result<Vec<Config>, ConnectError> {
+        Ok(vec![config.clone()])
+    }
+
+    fn task_class(&self) -> &'static str {
+        "Counter"
+    }
+}
+
+impl SourceConnector for Counter {
+    fn task(&self) -> Box<dyn SourceTask> {
+        Box::new(self.clone())
+    }
+}
+
+impl SourceTask for Counter {
+    fn start<'a>(
+        &'a mut self,
+        context: SourceTaskContext,
+        _config: &'a Config,
+    ) -> BoxFuture<'a, Result<(), ConnectError>> {
+        let offset = context.offsets.offset(&OffsetMap::new());
+        self.next = offset.map_or(0, |offset| offset["next"].as_u64().unwrap() as usize);
+        Box::pin(async { Ok(()) })
+    }
+
+    fn poll(&mut self) -> BoxFuture<'_, Result<Vec<SourceRecord>, ConnectError>> {
+        Box::pin(async { Ok(self.take_batch().into_iter().map(record).collect()) })
+    }
+}
+
+impl SourceUnderTest for Counter {
+    fn connector(&self) -> Box<dyn SourceConnector> {
+        Box::new(self.clone())
+    }
+
+    fn config(&self) -> Config {
+        Config::new()
+    }
+
+    fn add(&mut self, count: usize) -> BoxFuture<'_, ()> {
+        self.things.fetch_add(count, Relaxed);
+        Box::pin(async {})
+    }
+
+    fn handed_out(&self) -> Option<usize> {
+        Some(self.handed_out.load(Relaxed))
+    }
+}
+
+async fn check(mistake: Mistake) {
+    check_source(&mut Counter { mistake: Some(mistake), ..Counter::default() }).await;
+}
+
+#[tokio::test]
+async fn a_source_without_a_mistake_conforms() {
+    check_source(&mut Counter::default()).await;
+}
+
+#[tokio::test]
+#[should_panic(expected = "one poll gives 300 records")]
+async fn a_poll_without_a_limit_is_found() {
+    check(Mistake::GivesAllAtOnce).await;
+}
+
+#[tokio::test]
+#[should_panic(expected = "not polled reads 296 ahead")]
+async fn reading_ahead_without_a_limit_is_found() {
+    check(Mistake::ReadsAllAhead).await;
+}
+
+#[tokio::test]
+#[should_panic(expected = "missing, or come in another order, after a pause")]
+async fn a_loss_in_a_pause_is_found() {
+    check(Mistake::DropsTheOldest).await;
+}
+
+#[tokio::test]
+#[should_panic(expected = "missing, or come in another order, after a pause")]
+async fn another_order_after_a_pause_is_found() {
+    check(Mistake::GivesTheNewestFirst).await;
+}
