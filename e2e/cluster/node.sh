@@ -6,6 +6,7 @@
 #   node.sh api-back NODE    its API server starts again
 #   node.sh empty-folder NODE FOLDER    everything in the folder of a volume is deleted
 #   node.sh kill NODE CONTAINER         the process of a pod's container gets SIGKILL
+#   node.sh freeze NODE CONTAINER       it gets SIGSTOP
 #   node.sh reach-host NODE             its pods can connect to this machine; prints the address
 # shellcheck source=lib.sh
 source "$(dirname "$0")/lib.sh"
@@ -34,6 +35,7 @@ case $action in
     docker exec "$node" find "$3" -mindepth 1 -delete
     ;;
   kill) docker exec "$node" ctr --namespace k8s.io tasks kill --signal KILL "${3:?no container}" ;;
+  freeze) docker exec "$node" ctr --namespace k8s.io tasks kill --signal STOP "${3:?no container}" ;;
   reach-host)
     host=$(docker inspect --format '{{range .NetworkSettings.Networks}}{{.Gateway}}{{end}}' "$node")
     # This machine has no route to pods, so they connect with their node's address.
@@ -41,5 +43,5 @@ case $action in
     docker exec "$node" iptables --wait --check "${rule[@]}" 2>/dev/null || docker exec "$node" iptables --wait --append "${rule[@]}"
     echo "$host"
     ;;
-  *) die "usage: node.sh off|on|api-away|api-back|reach-host NODE, node.sh empty-folder NODE FOLDER, or node.sh kill NODE CONTAINER" ;;
+  *) die "usage: node.sh off|on|api-away|api-back|reach-host NODE, node.sh empty-folder NODE FOLDER, or node.sh kill|freeze NODE CONTAINER" ;;
 esac

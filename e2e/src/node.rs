@@ -1,5 +1,5 @@
-//! A node of the cluster switched off and on, one of its folders emptied, a process on it killed, and its API server away: by `cluster/node.sh`,
-//! which knows the containers that the nodes are. And a zone more, by labels.
+//! A node of the cluster switched off and on, one of its folders emptied, a process on it killed or frozen, and its API server away: by
+//! `cluster/node.sh`, which knows the containers that the nodes are. And a zone more, by labels.
 
 use std::net::IpAddr;
 use std::process::Command;
@@ -33,10 +33,19 @@ pub fn empty_folder(node: &str, folder: &str) -> Result<()> {
 
 /// Sends SIGKILL to the process of a pod, which is given as JSON. Deleting the pod would send SIGTERM first.
 pub fn kill_process(pod: &Value) -> Result<()> {
+    signal("kill", pod)
+}
+
+/// Sends it SIGSTOP. As on a node that is lost, it says nothing more, its connections stay open, and the kubelet does not start it again.
+pub fn freeze_process(pod: &Value) -> Result<()> {
+    signal("freeze", pod)
+}
+
+fn signal(action: &str, pod: &Value) -> Result<()> {
     let node = pod["spec"]["nodeName"].as_str().context("the pod has no node")?;
     let container = pod["status"]["containerStatuses"][0]["containerID"].as_str();
     let container = container.context("the pod has no container")?;
-    script_with(&["kill", node, container.trim_start_matches("containerd://")]).map(drop)
+    script_with(&[action, node, container.trim_start_matches("containerd://")]).map(drop)
 }
 
 /// Lets pods connect to this machine, and returns its address on the nodes' network.

@@ -1,6 +1,8 @@
 //! Promise: the workers of a Connect share tasks and take over those of a pod that is gone, a Connector can have workers of its own,
 //! and the manual's YAML and commands work.
 
+mod lost;
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -69,7 +71,7 @@ fn three_workers_share_tasks_lose_a_pod_and_become_two() -> Result<()> {
         // Its volume is on that node, so the pod cannot come back.
         let cordoned = Uncordon(node.to_owned());
         kubectl(["cordon", node], "")?;
-        namespace.kubectl(&["delete", "pod", third, "--wait=false"], "")?;
+        lost::tasks_move_from(namespace, &pod)?;
         wait_for_tasks_on(namespace, &[first, second])?;
 
         run(namespace, block("sh", 0)?.lines())?;
