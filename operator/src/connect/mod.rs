@@ -26,7 +26,7 @@ use crate::workload::{PodState, pod_state, set_state};
 
 use self::dereference::Live;
 use self::validate::Wanted;
-pub(crate) use names::{OWNER_KEY, url};
+pub(crate) use names::{OWNER_KEY, group_id, url};
 
 reconciled!(Connect, ConnectStatus, connect);
 

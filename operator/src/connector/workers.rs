@@ -2,14 +2,13 @@
 //!
 //! It is created and replaced, not applied: an apply would take over a Connect that somebody has just made under that name.
 
-use std::collections::BTreeMap;
-
 use crds::connector::resource::{Connector, Workers, workers_name};
 use crds::{Connect, ConnectSpec, Reason};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Resource as _, ResourceExt as _};
 
 use crate::api::{self, ApiFailure};
+use crate::connect::group_id;
 use crate::context::Context;
 use crate::drive::Reconciled as _;
 use crate::labels::Labels;
@@ -17,6 +16,7 @@ use crate::verdict::{self, Verdict};
 
 /// Label of the Connect that belongs to a Connector.
 const OWNER_KEY: &str = "vltava.dev/connector";
+const CONFIG_TOPIC: &str = "config.storage.topic";
 
 /// Makes or changes the Connect, if the Connector has workers. Gives the Connect as it is then.
 pub(super) async fn apply(
@@ -40,23 +40,31 @@ fn next(object: &Connector, found: Option<&Connect>) -> Option<Connect> {
         let labels = Labels { owner_key: OWNER_KEY, owner: &name, component: "connect" };
         let metadata =
             labels.meta(workers_name(&name), &namespace, object.controller_owner_ref(&()));
-        return Some(Connect { metadata, spec: spec(workers, None), status: None });
+        return Some(Connect { metadata, spec: spec(object, workers, None), status: None });
     };
-    let spec = spec(workers, Some(&found.spec));
+    let spec = spec(object, workers, Some(&found.spec));
     let is_due = spec != found.spec && refusal(object, found).is_none() && !api::is_deleted(found);
     is_due.then(|| Connect { spec, ..found.clone() })
 }
 
 /// Image and configuration stay as whoever may edit the Connect has set them.
-fn spec(workers: &Workers, found: Option<&ConnectSpec>) -> ConnectSpec {
+fn spec(object: &Connector, workers: &Workers, found: Option<&ConnectSpec>) -> ConnectSpec {
+    let mut config = found.map(|found| found.config.clone()).unwrap_or_default();
+    config.insert(CONFIG_TOPIC.to_owned(), config_topic(object));
     ConnectSpec {
         cluster_ref: workers.cluster_ref.clone(),
         replicas: workers.replicas,
         storage: workers.storage.clone(),
         resources: workers.resources.clone(),
-        config: found.map_or_else(BTreeMap::new, |found| found.config.clone()),
+        config,
         image: found.and_then(|found| found.image.clone()),
     }
+}
+
+/// Each object has its own: in that of a deleted Connector, the workers would find its connector and start it.
+fn config_topic(object: &Connector) -> String {
+    let group = group_id(&workers_name(&object.name_any()));
+    format!("{group}-configs-{}", object.uid().unwrap_or_default())
 }
 
 /// Why the Connector may not use this Connect: it needs its own and this is not, or this is another Connector's own.

@@ -39,6 +39,13 @@ fn a_change_keeps_what_others_have_set() {
 }
 
 #[test]
+fn a_connector_that_is_created_again_does_not_find_the_old_config() {
+    let again = next(&with_workers("later", 1), None).unwrap();
+    assert_eq!(made().spec.config[CONFIG_TOPIC], "connect-out-workers-configs-u");
+    assert_eq!(again.spec.config[CONFIG_TOPIC], "connect-out-workers-configs-later");
+}
+
+#[test]
 fn only_its_owner_uses_or_changes_a_connect() {
     let mut of_nobody = made();
     of_nobody.metadata.owner_references = None;
