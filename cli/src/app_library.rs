@@ -1,6 +1,6 @@
 //! What the operator asks of the Streams library.
 
-use client::Admin;
+use client::{Admin, ClientError};
 use futures_util::future::BoxFuture;
 use operator::{AppLibrary, AppProblem, ResetFailure};
 use serde::Deserialize as _;
@@ -30,6 +30,24 @@ impl AppLibrary for Library {
             return Ok(Vec::new());
         };
         streams::app::check_edit(&running, &edited, &spec).map_err(problems)
+    }
+
+    fn check_partitions<'a>(
+        &'a self,
+        admin: &'a Admin,
+        application_id: &'a str,
+        spec: &'a Value,
+        keeps_state: bool,
+    ) -> BoxFuture<'a, Result<Vec<AppProblem>, ClientError>> {
+        Box::pin(async move {
+            let Ok((_, topology)) = compile(spec) else { return Ok(Vec::new()) };
+            let mut partitions = topology.describe_partitions(admin, application_id).await?;
+            let sources = topology.source_topics();
+            partitions.retain(|topic, _| keeps_state || sources.contains(topic.as_str()));
+            let refused = topology.check_partitions(application_id, &partitions).err();
+            let problem = |message| AppProblem { path: "pipelines".to_owned(), message };
+            Ok(Vec::from_iter(refused.map(|error| problem(error.to_string()))))
+        })
     }
 
     fn reset<'a>(

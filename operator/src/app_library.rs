@@ -1,6 +1,6 @@
 //! What the operator asks of the Streams library, which it does not link: it knows no topologies.
 
-use client::Admin;
+use client::{Admin, ClientError};
 use futures_util::future::BoxFuture;
 use serde_json::Value;
 
@@ -13,6 +13,16 @@ pub trait AppLibrary: Sync {
     /// # Errors
     /// The steps that would misread their state.
     fn check_edit(&self, running: &Value, edited: &Value) -> Result<Vec<String>, Vec<AppProblem>>;
+
+    /// Why workers would refuse the numbers of partitions that the application's topics have; empty if they would not. Its internal topics
+    /// count only with `keeps_state`.
+    fn check_partitions<'a>(
+        &'a self,
+        admin: &'a Admin,
+        application_id: &'a str,
+        spec: &'a Value,
+        keeps_state: bool,
+    ) -> BoxFuture<'a, Result<Vec<AppProblem>, ClientError>>;
 
     /// Deletes the internal topics of these versions of an application, and its offsets. It may be repeated.
     fn reset<'a>(

@@ -10,6 +10,7 @@ use client::{Admin, ApiError, Client, ClientConfig, ClientError, ConfigOp, NewTo
 use protocol::ErrorCode;
 
 use crate::app_library::{AppLibrary, ResetFailure};
+use crate::config::AppProblem;
 
 /// Longest time for one order, retries included, in milliseconds.
 const RETRY_TIMEOUT_MS: u32 = 5_000;
@@ -196,6 +197,19 @@ impl KafkaClients {
             Some((_, Err(e))) if e.code != ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => Err(e.into()),
             _ => Ok(()),
         }
+    }
+
+    /// See [`AppLibrary::check_partitions`].
+    pub(crate) async fn check_app_partitions(
+        &self,
+        address: &str,
+        library: &dyn AppLibrary,
+        application_id: &str,
+        spec: &serde_json::Value,
+        keeps_state: bool,
+    ) -> Result<Vec<AppProblem>, KafkaFailure> {
+        within(library.check_partitions(&self.admin(address), application_id, spec, keeps_state))
+            .await
     }
 
     /// See [`AppLibrary::reset`].

@@ -62,7 +62,7 @@ pub use format::{Codec, Fetch, Format, FormatError, Purpose};
 pub use operators::{
     BranchedKStream, BufferLimits, CogroupedKStream, EmitStrategy, FixedWindows, GlobalKTable,
     JoinError, JoinWindows, MAX_WINDOWS_PER_RECORD, SessionWindows, SlidingWindows, TimeWindows,
-    WhenFull, WindowError, WindowedKStream, Windows,
+    UnlimitedWindows, WhenFull, WindowError, WindowedKStream, Windows,
 };
 pub use processor::{
     Context, KeyValueStore, ProcessError, Processor, Row, Rows, SessionStore, VersionPut,
@@ -70,8 +70,8 @@ pub use processor::{
 };
 pub use reset::{Reset, ResetError};
 pub use runtime::{
-    InputStatus, StandbyStatus, StartError, Stopped, TaskStatus, Worker, WorkerConfig,
-    WorkerHandle, WorkerState, WorkerStatus,
+    InputStatus, PartitionsError, StandbyStatus, StartError, Stopped, TaskStatus, Worker,
+    WorkerConfig, WorkerHandle, WorkerState, WorkerStatus,
 };
 pub use serdes::{Serde, SerdeError};
 pub use store::{

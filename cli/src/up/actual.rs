@@ -11,6 +11,8 @@ use super::reconcile::streams_app::DesiredApp;
 pub(crate) struct Actual {
     /// By Kafka's name; every topic of the broker.
     pub(crate) topics: BTreeMap<String, ActualTopic>,
+    /// The numbers of partitions of the inputs and internal topics of apps that are to be started.
+    pub(crate) app_partitions: BTreeMap<String, i32>,
     /// By name; every connector of the worker, whoever made it.
     pub(crate) connectors: BTreeMap<String, ActualConnector>,
     /// By object name.

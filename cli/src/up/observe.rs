@@ -31,11 +31,20 @@ pub(crate) async fn observe(
     platform: &Platform,
     desired: &Desired,
 ) -> Result<Actual, ObserveError> {
-    Ok(Actual {
-        topics: topics(&platform.client.admin(), desired).await?,
+    let admin = platform.client.admin();
+    let mut actual = Actual {
+        topics: topics(&admin, desired).await?,
+        app_partitions: BTreeMap::new(),
         connectors: connectors(platform).await?,
         apps: platform.apps.iter().map(|(name, running)| (name.clone(), app(running))).collect(),
-    })
+    };
+    for app in desired.apps.values() {
+        if app.running(&actual).is_none() {
+            let found = app.topology.describe_partitions(&admin, app.application_id()).await?;
+            actual.app_partitions.extend(found);
+        }
+    }
+    Ok(actual)
 }
 
 /// All topics by name; size, settings and records only of those that an object describes.

@@ -107,6 +107,22 @@ fn an_edit_that_the_state_cannot_survive_is_refused_until_the_step_is_renamed() 
 }
 
 #[test]
+fn an_edit_that_joins_a_new_topic_with_other_partitions_is_refused_and_the_app_goes_on() {
+    let example = Example::copy("wordcount");
+    example.write("lines.txt", "quicksilver\n");
+    let up = Up::start(["-f", example.folder(), "--ephemeral"]);
+    example.wait_for_line(&up, "counts.txt", "quicksilver\t1");
+    let join = "  tables: [{name: names, topic: names}]\n  pipelines:\n    - {name: named, from: lines, to: {topic: word-counts, value: long}, steps: [{name: j, join: {with: names, value: size(right)}}]}\n";
+    let topic = "apiVersion: vltava.dev/v1alpha1\nkind: Topic\nmetadata: {name: names}\nspec: {clusterRef: {name: demo}, partitions: 2}\n---\n";
+    let app = example.read("app.yaml").replace("  pipelines:\n", join);
+    example.write("app.yaml", &format!("{topic}{app}"));
+    let said = up.wait_for("need the same number of partitions");
+    assert!(said.contains("`lines` (1)") && said.contains("`names` (2)"), "{said}");
+    example.append("lines.txt", "quicksilver\n");
+    example.wait_for_line(&up, "counts.txt", "quicksilver\t2");
+}
+
+#[test]
 fn what_is_taken_out_of_the_files_stops_and_topics_stay() {
     let example = Example::copy("wordcount");
     let up = Up::start(["-f", example.folder(), "--ephemeral"]);

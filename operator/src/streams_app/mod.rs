@@ -6,6 +6,7 @@ mod dereference;
 mod edit;
 mod names;
 mod notice;
+mod partitions;
 mod probe;
 mod recreate;
 mod reset;
@@ -80,6 +81,9 @@ async fn admit(
     };
     let skipped = match (wanted.reset, ctx.apps) {
         (Request::Due, Some(library)) => {
+            if let Err(verdict) = partitions::check(ctx, &wanted, live).await {
+                return Ok(Err(verdict));
+            }
             let done = reset::advance(ctx, library, &wanted, live).await?;
             return Ok(done.map(|()| (wanted, vec![Notice::Reset])));
         }
@@ -93,7 +97,10 @@ async fn admit(
         Notice::ResetSkipped(why).publish(object, ctx).await;
     }
     let checked = ctx.apps.map_or(Ok(Vec::new()), |library| edit::check(library, &wanted, live));
-    Ok(checked.map(|notices| (wanted, notices)))
+    Ok(match checked {
+        Ok(notices) => partitions::check(ctx, &wanted, live).await.map(|()| (wanted, notices)),
+        Err(verdict) => Err(verdict),
+    })
 }
 
 /// Whom to ask about the first worker that does not come.

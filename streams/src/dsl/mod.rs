@@ -23,6 +23,7 @@ mod datum;
 mod grouped;
 mod stream;
 mod table;
+mod timestamps;
 
 pub use datum::{Datum, DatumError};
 pub use grouped::{KGroupedStream, KGroupedTable};
@@ -30,7 +31,9 @@ pub use stream::KStream;
 pub use table::KTable;
 
 use crate::processor::ProcessError;
-use crate::topology::{GraphBuilder, StoreDefinition, StoreSpec, Topology, TopologyError};
+use crate::topology::{
+    GraphBuilder, StoreDefinition, StoreSpec, TimestampExtractor, Topology, TopologyError,
+};
 use crate::{Format, Serde};
 use parking_lot::Mutex;
 use protocol::Str;
@@ -87,12 +90,25 @@ impl StreamsBuilder {
         key: Format,
         value: Format,
     ) -> KTable<K, V> {
+        self.read_table(topic, name, (key, value), None)
+    }
+
+    fn read_table<K: Datum, V: Datum>(
+        &self,
+        topic: &str,
+        name: &str,
+        (key, value): (Format, Format),
+        timestamps: Option<TimestampExtractor>,
+    ) -> KTable<K, V> {
         let store = StoreDefinition::key_value(
             name,
             if key.keeps_partitions() { key.widened() } else { K::format() },
             if value.uses_registry() { V::format() } else { value.clone() },
         );
         let source = self.graph.lock().read_stream(&format!("{name}-source"), topic, key, value);
+        if let Some(extractor) = timestamps {
+            self.graph.lock().set_timestamp_extractor(source, extractor);
+        }
         let node = self.graph.lock().keep_topic_in(store, source);
         KTable::stored(&self.graph, node, name)
     }

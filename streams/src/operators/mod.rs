@@ -37,6 +37,7 @@ mod map;
 mod map_values;
 mod materialize;
 mod merge;
+mod partitioner;
 mod parts;
 mod peek;
 mod print;
@@ -66,5 +67,5 @@ pub(crate) use to::write_routed;
 pub(crate) use windows::WindowedGroups;
 pub use windows::{
     EmitStrategy, FixedWindows, MAX_WINDOWS_PER_RECORD, SessionWindows, SlidingWindows,
-    TimeWindows, WindowError, WindowedKStream, Windows,
+    TimeWindows, UnlimitedWindows, WindowError, WindowedKStream, Windows,
 };

@@ -32,6 +32,10 @@ impl Processor for FixedKey {
     ) -> Result<(), ProcessError> {
         self.0.on_timer(context, timer, now_ms)
     }
+
+    fn close(&mut self) {
+        self.0.close();
+    }
 }
 
 impl<K: Datum, V: Datum> KStream<K, V> {
@@ -66,7 +70,56 @@ mod tests {
     use crate::operators::testing::{pipe, written};
     use crate::processor::supply;
     use crate::record::Record;
-    use crate::{StreamsBuilder, TestDriver};
+    use crate::{Context, ProcessError, Processor, Serde, StreamsBuilder, TestDriver, Value};
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    struct CountsCloses(Arc<AtomicUsize>);
+
+    impl Processor for CountsCloses {
+        fn process(&mut self, _: &mut Context<'_>, _: Record) -> Result<(), ProcessError> {
+            Ok(())
+        }
+
+        fn close(&mut self) {
+            self.0.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
+    #[test]
+    fn a_processor_is_closed_once_when_its_task_ends() {
+        let (builder, closes) = (StreamsBuilder::new(), Arc::new(AtomicUsize::new(0)));
+        let shared = closes.clone();
+        let supplier =
+            Arc::new(move || Box::new(CountsCloses(shared.clone())) as Box<dyn Processor>);
+        builder.stream::<String, String>("in").process_values::<String>("p", supplier, &[]);
+        let mut driver = TestDriver::new(builder.build().unwrap()).unwrap();
+        assert_eq!(closes.load(Ordering::Relaxed), 0);
+        driver.restart().unwrap();
+        assert_eq!(closes.load(Ordering::Relaxed), 1);
+        drop(driver);
+        assert_eq!(closes.load(Ordering::Relaxed), 2);
+    }
+
+    /// What `KTable.transformValues` does in Kafka, with a store for its result.
+    #[test]
+    fn the_rows_of_a_table_are_transformed_with_a_store() {
+        let with_previous = supply(|context, record| {
+            let previous = context.get(0, &record.key)?.map(|(value, _)| value);
+            context.put(0, &record.key, &record.value, record.timestamp_ms)?;
+            context.forward(Record { value: previous.unwrap_or(Value::Null), ..record });
+            Ok(())
+        });
+        let builder = StreamsBuilder::new();
+        builder.add_store("seen", Serde::String, Serde::String);
+        let changes = builder.table::<String, String>("in", "rows").to_stream();
+        let previous = changes.process_values::<String>("p", with_previous, &["seen"]);
+        previous.to_table("previous").to_stream().to("out");
+        let mut driver = TestDriver::new(builder.build().unwrap()).unwrap();
+        assert_eq!(driver.topology().subtopologies().len(), 1);
+        pipe(&mut driver, &["k=a@1", "k=b@2", "k=-@3"]);
+        assert_eq!(written(&driver, "out"), ["k=-@1", "k=a@2", "k=b@3"]);
+    }
 
     #[test]
     fn a_processor_of_values_needs_no_repartitioning_and_may_not_change_keys() {

@@ -43,6 +43,10 @@ pub trait Processor: Send {
         Ok(())
     }
 
+    /// Called when a task whose `init` was called ends: its partitions have moved, its session has failed, or the worker stops. It is the
+    /// place to release what the processor holds. Stores can no longer be used, and a process that is killed does not call it.
+    fn close(&mut self) {}
+
     /// Forwards the next piece of a record's results. Only the crate's own processors can ask for this call.
     #[doc(hidden)]
     fn resume(&mut self, _context: &mut Context<'_>) -> Result<(), ProcessError> {

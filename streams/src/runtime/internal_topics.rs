@@ -30,14 +30,21 @@ pub(super) async fn make(
     create(admin, missing).await?;
     describe_made(admin, &names, known).await?;
     // Another worker may have made them, with other numbers of partitions.
-    for topic in
-        internal_topics(topology, application_id, &with_chosen(topology, application_id, known)?)?
-    {
-        check_partitions(&topic, known)?;
-    }
+    check(topology, application_id, known)?;
     let internal: Vec<String> = wanted.iter().map(|topic| topic.name.to_string()).collect();
     limits::raise(admin, &internal, max_record_bytes).await?;
     Ok(())
+}
+
+/// Whether the topics that are `known` have numbers of partitions with which the app can run.
+pub(super) fn check(
+    topology: &Topology,
+    application_id: &str,
+    known: &Known,
+) -> Result<(), PlanError> {
+    let all = with_chosen(topology, application_id, known)?;
+    let wanted = internal_topics(topology, application_id, &all)?;
+    wanted.iter().try_for_each(|topic| check_partitions(topic, known))
 }
 
 /// `known`, and as if they were there, the repartition topics whose number of partitions the app has chosen.
@@ -146,7 +153,7 @@ async fn describe_made(
 }
 
 fn check_partitions(topic: &Wanted, known: &Known) -> Result<(), PlanError> {
-    let found = known.get(&topic.name).map_or(0, |(_, partitions)| *partitions);
+    let Some(&(_, found)) = known.get(&topic.name) else { return Ok(()) };
     if topic.kind == InternalTopicKind::Changelog && found < topic.partitions {
         let (topic, wanted) = (topic.name.to_string(), topic.partitions);
         return Err(PlanError::Changelog { topic, found, wanted });

@@ -8,7 +8,8 @@
 //!   `lost`: what becomes of results when the group has given the partitions to others.
 //! * `workshop`: what tasks are made with; `tasks`: which there are; `opening`, `restoring`, `repair`: bring their states up to date;
 //!   `standby`: copies of other workers' states; `background`, `feed`: the threads and consumers of both; `changelogs`: what brokers say about those.
-//! * `plan`: topics that must be there; `internal_topics`: those that are made; `partitions`: with how many partitions.
+//! * `plan`: topics that must be there; `internal_topics`: those that are made; `partitions`: with how many partitions;
+//!   `partition_check`: whether the numbers fit, before a worker starts.
 //! * `globals`: reads the topics of global tables; `queries`: opens stores to interactive queries.
 //! * `purge`: deletes what was read of repartition topics.
 //! * `results`: what tasks make; `sender`: sends it, by `plain` or `transactions` (`producers` chooses); `deliveries`: whether it arrived; `refusals`: what a transaction must
@@ -46,6 +47,7 @@ mod new_topics;
 mod offsets;
 mod opening;
 mod outdated;
+mod partition_check;
 mod partitions;
 mod plain;
 mod plan;
@@ -73,5 +75,6 @@ mod worker;
 mod workshop;
 
 pub use config::{StartError, WorkerConfig};
+pub use partition_check::PartitionsError;
 pub use status::{InputStatus, StandbyStatus, TaskStatus, WorkerState, WorkerStatus};
 pub use worker::{Stopped, Worker, WorkerHandle};

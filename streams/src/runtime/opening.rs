@@ -87,6 +87,7 @@ impl StreamThread {
             let inputs = session.restoration.tasks.remove(&state.id()).unwrap_or_default();
             let mut task = workshop.repair(state, &mut session.sender)?;
             task.limit_timestamps(workshop.topology.max_timestamp_ahead_ms());
+            task.set_output_partitions(&session.plan.partitions);
             task.connect_globals(&workshop.topology, &session.globals.stores);
             workshop.board.task_running(task.id(), task.counters());
             all_inputs.extend(inputs.iter().cloned());

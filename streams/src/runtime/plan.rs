@@ -23,6 +23,8 @@ pub(super) struct Plan {
     pub inputs: BTreeMap<Str, i32>,
     /// Partitions of the topics of global tables.
     pub globals: BTreeMap<Str, i32>,
+    /// Partitions of every topic that the app reads or writes.
+    pub partitions: BTreeMap<Str, i32>,
     /// Longest batch that every topic takes that the app writes.
     pub max_batch_bytes: usize,
 }
@@ -46,7 +48,7 @@ pub(super) enum PlanError {
     Create { topic: String, error: client::ApiError },
     #[error(
         "the changelog `{topic}` has {found} partitions and the app needs {wanted}, because a topic it reads was \
-         grown: state cannot be shared out anew; use another applicationId"
+         grown or replaced: state cannot be shared out anew; reset the app, or use another applicationId"
     )]
     Changelog { topic: String, found: i32, wanted: i32 },
     #[error(transparent)]
@@ -70,8 +72,9 @@ pub(super) async fn prepare(
     let counted = |name: Str| known.get(&name).map(|(_, partitions)| (name, *partitions));
     let inputs = topology.input_topics(application_id).into_iter().filter_map(counted).collect();
     let globals = topology.globals.tables.iter().filter_map(|t| counted(t.topic.clone())).collect();
+    let partitions = known.keys().cloned().filter_map(counted).collect();
     let topic_ids = known.into_iter().map(|(name, (id, _))| (name, id)).collect();
-    Ok(Plan { topic_ids: Arc::new(topic_ids), inputs, globals, max_batch_bytes })
+    Ok(Plan { topic_ids: Arc::new(topic_ids), inputs, globals, partitions, max_batch_bytes })
 }
 
 /// Id and number of partitions, by name.

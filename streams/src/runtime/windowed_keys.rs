@@ -12,7 +12,9 @@ impl StreamThread {
     ) -> Result<(), SessionError> {
         for (topic, window_bytes) in self.workshop.topology.windowed_outputs() {
             let outputs = results.records.iter_mut();
-            let mut outputs = outputs.filter(|output| output.topic == *topic).peekable();
+            let mut outputs = outputs
+                .filter(|output| output.topic == *topic && output.partition.is_none())
+                .peekable();
             if outputs.peek().is_none() {
                 continue;
             }

@@ -5,7 +5,7 @@ use super::run::Descent;
 use super::{Input, ORIGIN_HEADER, Output, Room, TaskStores, Timers, change, origin};
 use crate::processor::StepFailure;
 use crate::record::{Origin, Record};
-use crate::topology::Partitioner;
+use crate::topology::{OwnPartitioner, Partitioner};
 use crate::{Format, FormatError, Serde, Value};
 use bytes::Bytes;
 use protocol::Str;
@@ -46,11 +46,26 @@ pub(super) struct TopicFormat {
     /// Values are changes (old and new) of a table.
     pub changes: bool,
     pub partitioner: Option<Partitioner>,
+    pub own_partitioner: Option<OwnPartitioner>,
 }
 
 impl Effects<'_> {
     /// Writes a record that has reached the sink `name`.
     pub(super) fn write(&mut self, name: &Str, sink: &TopicFormat, record: &Record) {
+        match &sink.own_partitioner {
+            Some(partitioner) => self.write_partitioned(name, sink, record, partitioner),
+            None => self.write_to(name, sink, record, None),
+        }
+    }
+
+    /// Without a `partition`, the sink's default applies.
+    pub(super) fn write_to(
+        &mut self,
+        name: &Str,
+        sink: &TopicFormat,
+        record: &Record,
+        partition: Option<i32>,
+    ) {
         let (key, value) = match serialize(sink, record, self.json) {
             Ok(Some(parts)) => parts,
             Ok(None) => {
@@ -68,7 +83,7 @@ impl Effects<'_> {
                 .push(StepFailure { stops_app, ..StepFailure::new(name, message) });
         }
         let headers = self.headers(sink, record);
-        let partition = sink.partitioner.and_then(|partition_of| partition_of(record));
+        let partition = partition.or_else(|| sink.partitioner?(record));
         let (topic, timestamp_ms) = (sink.topic.clone(), record.timestamp_ms);
         self.out.push(Output { topic, partition, timestamp_ms, key, value, headers });
     }

@@ -42,6 +42,22 @@ pub(super) struct Graph {
     sources: Vec<GraphSource>,
     /// The units whose processors have asked to be resumed.
     unfinished: BTreeSet<usize>,
+    /// Whether the processors' `init` was called.
+    is_open: bool,
+}
+
+impl Drop for Graph {
+    /// Closes the processors, parents first. After a panic it does not: a second one would abort the process.
+    fn drop(&mut self) {
+        if !self.is_open || std::thread::panicking() {
+            return;
+        }
+        for unit in &mut self.units {
+            if let Kind::Processor(processor) = &mut unit.kind {
+                processor.close();
+            }
+        }
+    }
 }
 
 impl std::fmt::Debug for Graph {
@@ -65,6 +81,7 @@ impl Graph {
                 value: details.value.clone(),
                 changes,
                 partitioner: details.partitioner,
+                own_partitioner: details.own_partitioner.clone(),
             };
             let kind = match &node.kind {
                 NodeKind::Source(source) => {
@@ -93,11 +110,18 @@ impl Graph {
                 buffer: Vec::new(),
             });
         }
-        Graph { units, sources, unfinished: BTreeSet::new() }
+        Graph { units, sources, unfinished: BTreeSet::new(), is_open: false }
     }
 
     pub(super) fn source(&self, topic: &str) -> Option<&GraphSource> {
         self.sources.iter().find(|source| source.format.topic.as_str() == topic)
+    }
+
+    pub(super) fn sinks_mut(&mut self) -> impl Iterator<Item = &mut TopicFormat> {
+        self.units.iter_mut().filter_map(|unit| match &mut unit.kind {
+            Kind::Sink(sink) => Some(sink),
+            _ => None,
+        })
     }
 
     pub(super) fn has_one_source(&self) -> bool {
@@ -122,6 +146,7 @@ impl Graph {
 
     /// Initialises every processor, children first: what one forwards meets processors that are ready.
     pub(super) fn init(&mut self, effects: &mut Effects<'_>) -> Result<(), StoreError> {
+        self.is_open = true;
         let mut units = (0..self.units.len()).rev();
         units.try_for_each(|unit| {
             self.call(unit, effects, |processor, context| processor.init(context))

@@ -23,6 +23,7 @@ mod graph;
 mod layout;
 mod origin;
 mod parsed;
+mod partitioned;
 mod positions;
 mod process;
 mod queues;

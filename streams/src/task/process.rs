@@ -39,6 +39,10 @@ impl Task {
                 return Ok(());
             }
         };
+        if source.timestamp.is_some() && record.timestamp_ms < 0 {
+            self.counters.dropped += 1;
+            return Ok(());
+        }
         let is_json = source.format.value.serde() == Serde::Json && !source.format.changes;
         let text = input.value.as_ref().filter(|_| is_json);
         let json = text.map(|text| JsonText { value: record.value.clone(), text: text.clone() });

@@ -3,13 +3,14 @@
 use super::DEFAULT_MAX_RECORD_BYTES;
 use super::split::split;
 use super::{
-    Node, NodeDetails, NodeId, NodeKind, Partitioner, Sink, Source, StoreDefinition, StoreSpec,
-    Supplier, TimestampExtractor, Topic, Topology, Windowing,
+    ChoosePartitions, Node, NodeDetails, NodeId, NodeKind, OwnPartitioner, Partitioner, Sink,
+    Source, StoreDefinition, StoreSpec, Supplier, TimestampExtractor, Topic, Topology, Windowing,
 };
 use crate::processor::TableView;
 use crate::{Format, Serde, Type};
 use protocol::Str;
 use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
 
 /// Most nodes of a topology: a record descends it by recursion.
 const MAX_NODES: usize = 500;
@@ -144,6 +145,14 @@ impl GraphBuilder {
             if matches!(&node.kind, NodeKind::Sink(sink) if sink.topic == *topic) {
                 details.partitioner = Some(partitioner);
             }
+        }
+    }
+
+    /// Gives the sink that was added last a partitioner of the user's.
+    pub(crate) fn partition_last_sink(&mut self, choose: Arc<ChoosePartitions>) {
+        let sink = self.nodes.iter().rposition(|node| matches!(node.kind, NodeKind::Sink(_)));
+        if let Some(details) = sink.and_then(|sink| self.details.get_mut(sink)) {
+            details.own_partitioner = Some(OwnPartitioner { choose, partitions: 1 });
         }
     }
 

@@ -5,12 +5,31 @@ use crate::processor::{ProcessError, TableView};
 use crate::record::{Origin, Record};
 use std::sync::Arc;
 
-/// Returns the event time (ms) of a record that was read, in place of the timestamp that it has in its topic.
+/// Returns the event time (ms) of a record that was read, in place of the timestamp that it has in its topic. A record whose time is
+/// negative is dropped.
 pub type TimestampExtractor =
     Arc<dyn Fn(&Record, &Origin) -> Result<i64, ProcessError> + Send + Sync>;
 
 /// Returns the partition that a record is written to; with `None`, the producer chooses.
 pub(crate) type Partitioner = fn(&Record) -> Option<i32>;
+
+/// Returns the partitions that a record is written to, given how many its topic has. `None` leaves the choice to the default.
+pub(crate) type ChoosePartitions =
+    dyn Fn(&Record, i32) -> Result<Option<Vec<i32>>, ProcessError> + Send + Sync;
+
+/// A partitioner of the user's.
+#[derive(Clone)]
+pub(crate) struct OwnPartitioner {
+    pub choose: Arc<ChoosePartitions>,
+    /// Of the topic. A worker sets it in each task.
+    pub partitions: i32,
+}
+
+impl std::fmt::Debug for OwnPartitioner {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "OwnPartitioner of {} partitions", self.partitions)
+    }
+}
 
 #[derive(Clone)]
 pub(crate) struct NodeDetails {
@@ -23,6 +42,8 @@ pub(crate) struct NodeDetails {
     /// Of the nearest aggregation in windows that its records come from.
     pub windowing: Option<super::Windowing>,
     pub partitioner: Option<Partitioner>,
+    /// It is asked before `partitioner`.
+    pub own_partitioner: Option<OwnPartitioner>,
     /// The format of the keys by which its records are partitioned, where the topic above it has other keys.
     pub partition_key: Option<Format>,
     /// There if the node forwards a table whose rows can be looked up.
@@ -39,6 +60,7 @@ impl NodeDetails {
             partitions: None,
             timestamp: None,
             partitioner: None,
+            own_partitioner: None,
             partition_key: None,
             view: None,
             stores_rows: false,

@@ -30,7 +30,7 @@ pub(crate) use ancestors::partition_without_key;
 pub use builder::{GraphBuilder, TopologyError, check_name};
 pub(crate) use cached::Merging;
 pub use details::TimestampExtractor;
-pub(crate) use details::{NodeDetails, Partitioner};
+pub(crate) use details::{ChoosePartitions, NodeDetails, OwnPartitioner, Partitioner};
 pub(crate) use global::GlobalTable;
 pub use group::GroupProtocol;
 pub use internal::{InternalTopic, InternalTopicKind};

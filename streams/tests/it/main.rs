@@ -12,6 +12,7 @@ mod guarantee;
 mod handlers;
 mod lost;
 mod outdated;
+mod partitions;
 mod program;
 mod purged;
 mod queries;

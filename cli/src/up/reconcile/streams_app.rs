@@ -56,6 +56,12 @@ impl DesiredApp {
         written.unwrap_or_else(|| self.topology.default_commit_interval_ms())
     }
 
+    /// The app, if this version of it runs.
+    pub(crate) fn running<'a>(&self, actual: &'a Actual) -> Option<&'a ActualApp> {
+        let found = actual.apps.get(&self.declared.name);
+        found.filter(|found| found.version.fingerprint == self.fingerprint)
+    }
+
     /// Topics that the app reads, with the places that name them.
     fn inputs(&self) -> Vec<(&str, Place)> {
         self.spec.input_topics().map(|(path, topic)| (topic, self.place(&path))).collect()
@@ -137,7 +143,7 @@ pub(crate) fn plan(
     actual: &Actual,
     notes: &mut Vec<String>,
 ) -> Step {
-    let found = actual.apps.get(&app.declared.name);
+    let found = app.running(actual);
     for (topic, place) in app.inputs().into_iter().chain(app.outputs()) {
         match topics::need(topic, place, desired, actual) {
             Need::There => {}
@@ -148,9 +154,7 @@ pub(crate) fn plan(
             Need::Missing(refusal) => return Step::nothing(Status::stalled(refusal)),
         }
     }
-    let Some(found) = found.filter(|found| found.version.fingerprint == app.fingerprint) else {
-        return start(app, found.map(|found| &found.version), notes);
-    };
+    let Some(found) = found else { return start(app, actual, notes) };
     let tasks = count(found.tasks as u64, "task");
     let rest = rest(found);
     Step::nothing(match &found.state {
@@ -166,19 +170,23 @@ pub(crate) fn plan(
     })
 }
 
-/// Starts the app, unless it would misread the state of the version that runs. That one goes on then.
-fn start(app: &DesiredApp, running: Option<&DesiredApp>, notes: &mut Vec<String>) -> Step {
-    if let Some(running) = running.filter(|found| found.application_id() == app.application_id()) {
-        match streams::app::check_edit(&running.topology, &app.topology, &app.spec) {
-            Ok(changes) => {
-                let name = &app.declared.name;
-                notes.extend(changes.iter().map(|change| format!("StreamsApp/{name}: {change}")));
-            }
-            Err(refused) => {
-                return Step::nothing(Status::stalled(refusal(&app.declared, &refused)));
-            }
-        }
+/// Starts the app, unless it would misread the state of the version that runs, or its topics' partitions do not fit. That one goes on then.
+fn start(app: &DesiredApp, actual: &Actual, notes: &mut Vec<String>) -> Step {
+    let (name, id) = (&app.declared.name, app.application_id());
+    let running = actual.apps.get(name).map(|found| &found.version);
+    let checked = running.filter(|running| running.application_id() == id).map_or_else(
+        || Ok(Vec::new()),
+        |running| streams::app::check_edit(&running.topology, &app.topology, &app.spec),
+    );
+    let changes = match checked {
+        Ok(changes) => changes,
+        Err(refused) => return Step::nothing(Status::stalled(refusal(&app.declared, &refused))),
+    };
+    if let Err(error) = app.topology.check_partitions(id, &actual.app_partitions) {
+        let refusal = Refusal::new(app.place("pipelines"), error.to_string());
+        return Step::nothing(Status::stalled(refusal));
     }
+    notes.extend(changes.iter().map(|change| format!("StreamsApp/{name}: {change}")));
     Step::act(Action::StartApp { app: Box::new(app.clone()) })
 }
 

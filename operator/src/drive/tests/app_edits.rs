@@ -2,7 +2,7 @@
 
 use std::sync::Mutex;
 
-use client::Admin;
+use client::{Admin, ClientError};
 use futures_util::future::BoxFuture;
 
 use super::*;
@@ -13,7 +13,8 @@ const WORKERS: &str = "/apis/apps/v1/namespaces/shop/statefulsets/x-streams";
 const FILE: &str = "/api/v1/namespaces/shop/configmaps/x-streams";
 const POD: &str = "/api/v1/namespaces/shop/pods/x-streams-0";
 
-/// Takes the name of the only pipeline for the state. The one named `misreads` cannot follow another.
+/// Takes the name of the only pipeline for the state. The one named `misreads` cannot follow another, `uneven` fits no topics, and
+/// `wider` does not fit the changelogs.
 #[derive(Default)]
 struct Library {
     has_members: Mutex<bool>,
@@ -31,6 +32,18 @@ impl AppLibrary for Library {
             return Err(vec![AppProblem { path: "pipelines[0]".into(), message: "reset".into() }]);
         }
         Ok(vec![format!("{} is no longer used", version(running))])
+    }
+
+    fn check_partitions<'a>(
+        &'a self,
+        _: &'a Admin,
+        _: &'a str,
+        spec: &'a Value,
+        keeps_state: bool,
+    ) -> BoxFuture<'a, Result<Vec<AppProblem>, ClientError>> {
+        let is_refused = version(spec) == "uneven" || (version(spec) == "wider" && keeps_state);
+        let problem = AppProblem { path: "pipelines".into(), message: "partitions".into() };
+        Box::pin(std::future::ready(Ok(Vec::from_iter(is_refused.then_some(problem)))))
     }
 
     fn reset<'a>(
@@ -112,6 +125,24 @@ async fn an_edit_that_the_state_cannot_survive_stops_nothing() {
     app.edit("second");
     assert_eq!([app.pass().await.0, app.pass().await.0], [0, 0]);
     assert_eq!(app.published("first is no longer used"), 1);
+}
+
+#[tokio::test]
+async fn an_edit_that_does_not_fit_the_partitions_stops_nothing_unless_a_reset_makes_it_fit() {
+    let app = App::start().await;
+    let mut cluster = app.api.get(&path::<Cluster>("main")).unwrap();
+    cluster["metadata"]["creationTimestamp"] = json!("2020-01-01T00:00:00Z");
+    cluster["status"] = json!({"readyReplicas": 1});
+    app.api.put(&path::<Cluster>("main"), cluster);
+    let (file, refused) = (app.api.get(FILE), (2, "spec.pipelines: partitions".to_owned()));
+    app.edit("wider");
+    assert_eq!(app.pass().await, refused);
+    app.edit("uneven");
+    app.change(|app| app["metadata"]["annotations"] = json!({"vltava.dev/reset": "monday"}));
+    assert_eq!(app.pass().await, refused);
+    assert_eq!(app.api.get(FILE), file);
+    app.edit("wider");
+    assert_eq!(app.pass().await, (0, "resetting: the workers stop first".to_owned()));
 }
 
 #[tokio::test]

@@ -18,7 +18,7 @@ pub struct WindowedKStream<K, V, W> {
 }
 
 impl<K: Datum, V: Datum> KGroupedStream<K, V> {
-    /// Divides each group into [`crate::TimeWindows`], [`crate::SlidingWindows`] or [`SessionWindows`].
+    /// Divides each group into [`crate::TimeWindows`], [`crate::SlidingWindows`], [`SessionWindows`] or [`crate::UnlimitedWindows`].
     pub fn windowed_by<W: Into<Windows>>(&self, windows: W) -> WindowedKStream<K, V, W> {
         let grouped = KGroupedStream::at(&self.graph, self.node);
         WindowedKStream { grouped, groups: WindowedGroups::new(windows), kind: PhantomData }

@@ -22,6 +22,7 @@ impl Windows {
             Windows::Time(windows) => (Some(windows.size_ms), windows.grace_ms),
             Windows::Sliding(windows) => (Some(windows.size_ms), windows.grace_ms),
             Windows::Session(windows) => (None, windows.gap_ms.saturating_add(windows.grace_ms)),
+            Windows::Unlimited(_) => (Some(i64::MAX), 0),
         };
         Windowing { size_ms, closes_after_ms }
     }

@@ -22,6 +22,8 @@ pub enum WindowError {
     TooLong(Duration),
     #[error("`{0}` waits for windows to close, and no step before it aggregates in windows")]
     NoWindows(String),
+    #[error("a window starts in 1970 or later, not at {0} ms")]
+    NegativeStart(i64),
 }
 
 fn millis(duration: Duration) -> Result<i64, WindowError> {
@@ -118,6 +120,7 @@ pub enum Windows {
     Time(TimeWindows),
     Sliding(SlidingWindows),
     Session(SessionWindows),
+    Unlimited(super::UnlimitedWindows),
 }
 
 impl From<TimeWindows> for Windows {

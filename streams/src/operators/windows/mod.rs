@@ -30,6 +30,7 @@ mod sliding;
 #[cfg(test)]
 pub(super) mod tests;
 mod time;
+mod unlimited;
 
 pub use dsl::WindowedKStream;
 pub(crate) use groups::WindowedGroups;
@@ -38,3 +39,4 @@ pub use kinds::{
     TimeWindows, WindowError, Windows,
 };
 pub(super) use processor::event_time;
+pub use unlimited::UnlimitedWindows;

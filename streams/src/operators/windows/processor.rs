@@ -84,7 +84,8 @@ impl WindowAggregate {
     fn observe(&mut self, context: &mut Context<'_>, record: &Record) -> Result<i64, ProcessError> {
         let (timestamp_ms, windowing) = (event_time(record)?, self.windows.windowing());
         // Neither the end of a window nor the millisecond after it may overflow.
-        if timestamp_ms >= i64::MAX - windowing.size_ms.unwrap_or(0) {
+        let size_ms = windowing.size_ms.filter(|_| !matches!(self.windows, Windows::Unlimited(_)));
+        if timestamp_ms >= i64::MAX - size_ms.unwrap_or(0) {
             let message = format!(
                 "the windows of the timestamp {timestamp_ms} would end after the highest timestamp"
             );
@@ -146,9 +147,18 @@ impl Processor for WindowAggregate {
         // Nothing is stored before all aggregates are computed, so that a record on which a function fails is in no window.
         self.updates.clear();
         match self.windows {
-            Windows::Time(windows) => {
-                time::aggregate(windows, &arrival, context, &mut self.updates)
-            }
+            Windows::Time(windows) => time::aggregate(
+                windows.containing(record.timestamp_ms),
+                &arrival,
+                context,
+                &mut self.updates,
+            ),
+            Windows::Unlimited(windows) => time::aggregate(
+                windows.containing(record.timestamp_ms),
+                &arrival,
+                context,
+                &mut self.updates,
+            ),
             Windows::Sliding(windows) => {
                 sliding::aggregate(windows, &arrival, context, &mut self.updates)
             }

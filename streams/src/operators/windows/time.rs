@@ -1,17 +1,16 @@
-//! Tumbling and hopping windows (`KStreamWindowAggregate`).
+//! Tumbling, hopping and unlimited windows (`KStreamWindowAggregate`).
 
-use super::TimeWindows;
 use super::processor::{AGGREGATES, Arrival, Update};
-use crate::{Context, ProcessError};
+use crate::{Context, ProcessError, Window};
 
 /// Adds the record to each of its windows. It counts as dropped once for each that is closed.
 pub(super) fn aggregate(
-    windows: TimeWindows,
+    windows: impl Iterator<Item = Window>,
     arrival: &Arrival<'_>,
     context: &mut Context<'_>,
     updates: &mut Vec<Update>,
 ) -> Result<(), ProcessError> {
-    for window in windows.containing(arrival.record.timestamp_ms) {
+    for window in windows {
         let store = context.window_store(AGGREGATES)?;
         // In a cogroup, another stream may be so far ahead that the window has left the store.
         if window.end_ms < arrival.first_open_end_ms || !store.retains(window.start_ms) {

@@ -18,6 +18,8 @@ fn the_documented_table() {
         (14, "Ad Bd Cd"),
         (15, "Da Db Dc Dd"),
     ];
+    // Kafka's documentation has 60, 80 and 100, where its code (`KStreamKStreamJoin`) emits nothing yet: a window is open until stream time
+    // has passed timestamp + window + grace, which for E is 60.
     let later = [
         ("l:k=E@40", ["", "", ""]),
         ("l:k=F@61", ["", "k=E_@40", "k=E_@40"]),
@@ -29,6 +31,13 @@ fn the_documented_table() {
         assert_documented(&mut driver, &all);
         assert_results(driver, &later.map(|(record, results)| (record, results[i])));
     }
+}
+
+#[test]
+fn at_the_documented_times_each_record_without_a_partner_comes_one_record_later() {
+    let steps =
+        [("l:k=E@40", ""), ("l:k=F@60", ""), ("r:k=f@80", "k=E_@40"), ("l:k=G@100", "k=F_@60")];
+    assert_results(driver(Kind::Outer, (15, 15, 5)), &steps);
 }
 
 #[test]

@@ -1,0 +1,90 @@
+//! `to` and `repartition` with a partitioner of one's own (Kafka's `StreamPartitioner`), in Rust.
+
+use crate::topology::ChoosePartitions;
+use crate::{Datum, Format, KStream};
+use std::num::NonZeroU16;
+use std::sync::Arc;
+
+impl<K: Datum, V: Datum> KStream<K, V> {
+    /// [`KStream::to`] the partitions that `choose` returns for a key, a value and the topic's number of partitions. With `None` the
+    /// record goes where it would without a partitioner, and with an empty list it is dropped. It fails if a partition does not exist.
+    ///
+    /// ```
+    /// let builder = streams::StreamsBuilder::new();
+    /// let to_all = |_key, _value, partitions| Some((0..partitions).collect());
+    /// builder.stream::<String, String>("rules").to_partitioned("rules-everywhere", to_all);
+    /// # builder.build().unwrap();
+    /// ```
+    pub fn to_partitioned(
+        &self,
+        topic: &str,
+        choose: impl Fn(K, V, i32) -> Option<Vec<i32>> + Send + Sync + 'static,
+    ) {
+        self.to(topic);
+        self.partition_last_sink(choose);
+    }
+
+    /// [`KStream::to_partitioned`] in these formats.
+    pub fn to_partitioned_with(
+        &self,
+        topic: &str,
+        key: Format,
+        value: Format,
+        choose: impl Fn(K, V, i32) -> Option<Vec<i32>> + Send + Sync + 'static,
+    ) {
+        self.to_with(topic, key, value);
+        self.partition_last_sink(choose);
+    }
+
+    /// [`KStream::repartition`] with partitions chosen as in [`KStream::to_partitioned`]. Later steps take the result to be partitioned
+    /// by key, and what is joined with it must be partitioned in the same way.
+    pub fn repartition_by(
+        &self,
+        name: &str,
+        partitions: Option<NonZeroU16>,
+        choose: impl Fn(K, V, i32) -> Option<Vec<i32>> + Send + Sync + 'static,
+    ) -> KStream<K, V> {
+        let repartitioned = self.repartition(name, partitions);
+        self.partition_last_sink(choose);
+        repartitioned
+    }
+
+    fn partition_last_sink(
+        &self,
+        choose: impl Fn(K, V, i32) -> Option<Vec<i32>> + Send + Sync + 'static,
+    ) {
+        let choose: Arc<ChoosePartitions> = Arc::new(move |record, partitions| {
+            Ok(choose(K::from_value(&record.key)?, V::from_value(&record.value)?, partitions))
+        });
+        self.graph.lock().partition_last_sink(choose);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::operators::testing::{pipe, written};
+    use crate::{StreamsBuilder, TestDriver};
+
+    #[test]
+    fn a_record_goes_once_to_each_partition_that_is_chosen_and_exists() {
+        let builder = StreamsBuilder::new();
+        let stream = builder.stream::<String, String>("in");
+        stream.to("plain");
+        stream.to_partitioned("out", |key, _, partitions| match key.as_str() {
+            "twice" => Some(vec![0, 0]),
+            "none" => Some(Vec::new()),
+            "beyond" => Some(vec![0, partitions]),
+            _ => None,
+        });
+        let mut driver = TestDriver::new(builder.build().unwrap()).unwrap();
+        pipe(&mut driver, &["twice=a@1", "none=b@2", "beyond=c@3", "default=d@4"]);
+        assert_eq!(written(&driver, "out"), ["twice=a@1", "default=d@4"]);
+        let partitions: Vec<_> = driver.written("out").iter().map(|r| r.partition).collect();
+        assert_eq!(partitions, [Some(0), None]);
+        assert_eq!((driver.written("plain").len(), driver.dropped_records()), (4, 1));
+        assert_eq!(
+            driver.take_failures()[0].message,
+            "the partitioner has chosen partition 1, and the topic `out` has 1"
+        );
+    }
+}
