@@ -5,4 +5,5 @@ mod kafkas_files;
 mod orders;
 mod platform;
 mod reference;
+mod standalone_table;
 mod up_registry;
