@@ -18,12 +18,13 @@ mod output;
 mod plugins;
 mod properties;
 mod rack;
-mod shutdown;
 mod up;
 mod visible;
 mod yaml;
 
 use std::process::ExitCode;
+
+use streams::program::shutdown;
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -15,12 +15,16 @@ const CONCURRENCY: usize = 16;
 
 /// `GET /status` of a worker, as far as it matters here.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub(crate) struct WorkerReport {
     /// Kafka Streams' state: `CREATED`, `REBALANCING`, `RUNNING`, `PENDING_ERROR`, `ERROR`, …
     pub(crate) state: String,
     /// What it waits for, or what failed last.
     #[serde(default)]
     pub(crate) message: Option<String>,
+    /// Why it waits for its schema registry, while it does.
+    #[serde(default)]
+    pub(crate) schema_registry_wait: Option<String>,
     /// Its tasks.
     #[serde(default)]
     pub(crate) tasks: Vec<IgnoredAny>,

@@ -97,10 +97,9 @@ fn waits_for_registry(
     reports: &[Result<WorkerReport, String>],
 ) -> Option<Verdict> {
     pods.iter().zip(reports).find_map(|(pod, report)| {
-        let message = report.as_ref().ok()?.message.as_deref()?;
-        message
-            .starts_with("waiting for the schema registry")
-            .then(|| Verdict::working(Reason::AppStarting, format!("worker {pod} is {message}")))
+        let why = report.as_ref().ok()?.schema_registry_wait.as_deref()?;
+        let text = format!("worker {pod} is waiting for the schema registry: {why}");
+        Some(Verdict::working(Reason::AppStarting, text))
     })
 }
 
@@ -165,17 +164,17 @@ mod tests {
 
     #[test]
     fn a_wait_for_the_schema_registry_is_shown() {
-        let verdict = |message: &str| {
-            let message = Some(message.to_owned());
-            let report = WorkerReport { state: "RUNNING".into(), message, ..Default::default() };
+        let verdict = |field: &str| {
+            let answer = serde_json::json!({"state": "RUNNING", field: "no such subject"});
+            let report = serde_json::from_value(answer).unwrap();
             waits_for_registry(&["a-0".to_owned()], &[Ok(report)])
         };
         let text = "worker a-0 is waiting for the schema registry: no such subject";
         assert_eq!(
-            verdict("waiting for the schema registry: no such subject"),
+            verdict("schemaRegistryWait"),
             Some(Verdict::working(Reason::AppStarting, text))
         );
-        assert_eq!(verdict("reading global tables"), None);
+        assert_eq!(verdict("message"), None);
     }
 
     #[test]

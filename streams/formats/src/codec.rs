@@ -136,6 +136,11 @@ impl Codec for RegistryCodec {
         }
     }
 
+    fn subject(&self) -> Option<(&str, Option<&str>)> {
+        let Subject { name, schema } = self.subject.as_ref()?;
+        Some((name, schema.as_ref().map(|schema| schema.text.as_str())))
+    }
+
     fn read(&self, bytes: &Bytes) -> Result<Value, FormatError> {
         let (id, payload) = split(bytes).map_err(FormatError::Codec)?;
         // JSON describes itself. Reading it by its schema would lose the properties that this does not list.

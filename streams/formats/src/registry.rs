@@ -62,7 +62,7 @@ impl SchemaRegistry {
     }
 
     /// A format for a sink. It registers `schema` under `subject`; without one, it takes the subject's latest version when the first
-    /// worker starts.
+    /// worker starts. All sinks of a topology that have one subject must give the same `schema`, or its workers fail.
     pub fn writer(
         &self,
         language: Language,

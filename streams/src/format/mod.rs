@@ -50,6 +50,11 @@ pub trait Codec: Send + Sync + fmt::Debug {
     fn fetch(&self, _purpose: Purpose<'_>) -> Option<Fetch<'_>> {
         None
     }
+
+    /// For a codec that writes with a registry: its subject, and the schema that it registers there, if it does.
+    fn subject(&self) -> Option<(&str, Option<&str>)> {
+        None
+    }
 }
 
 /// What a schema is needed for.
@@ -162,6 +167,14 @@ impl Format {
         match &self.0 {
             Kind::Plain(_) => None,
             Kind::Codec(codec) => codec.fetch(purpose),
+        }
+    }
+
+    /// See [`Codec::subject`].
+    pub fn subject(&self) -> Option<(&str, Option<&str>)> {
+        match &self.0 {
+            Kind::Plain(_) => None,
+            Kind::Codec(codec) => codec.subject(),
         }
     }
 

@@ -36,6 +36,10 @@ impl Codec for Windowed {
         self.key.fetch(purpose)
     }
 
+    fn subject(&self) -> Option<(&str, Option<&str>)> {
+        self.key.subject()
+    }
+
     fn name(&self) -> String {
         match self.size_ms {
             Some(size_ms) => format!("windowed({}, {size_ms} ms)", self.key),

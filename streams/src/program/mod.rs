@@ -1,6 +1,7 @@
 //! The `main` of a program with a topology of its own, which a `StreamsApp` can run as its image; see `examples/custom-app`.
 
 mod flags;
+pub mod shutdown;
 
 pub use flags::{RunError, WorkerFlags};
 
@@ -11,7 +12,6 @@ use std::error::Error;
 use std::io::{self, Write};
 use std::process::ExitCode;
 use std::sync::Arc;
-use tokio::signal::unix::{SignalKind, signal};
 
 /// How long a reset waits for a broker that does not answer.
 const RETRY_TIMEOUT_MS: u32 = 15_000;
@@ -69,21 +69,10 @@ fn run(arguments: Arguments, default_id: &str, topology: Topology) -> Result<(),
         match command {
             Command::Streams(flags) => {
                 let interval_ms = topology.default_commit_interval_ms();
-                Ok(flags.run(&bootstrap, id, Arc::new(topology), interval_ms, signalled()?).await?)
+                let stop = shutdown::on_signal()?.cancelled_owned();
+                Ok(flags.run(&bootstrap, id, Arc::new(topology), interval_ms, stop).await?)
             }
             Command::Reset { dry_run } => reset(&bootstrap, id, &topology, dry_run).await,
-        }
-    })
-}
-
-/// Listens for SIGTERM and SIGINT from now on.
-fn signalled() -> io::Result<impl Future<Output = ()>> {
-    let mut terminate = signal(SignalKind::terminate())?;
-    let mut interrupt = signal(SignalKind::interrupt())?;
-    Ok(async move {
-        tokio::select! {
-            _ = terminate.recv() => {}
-            _ = interrupt.recv() => {}
         }
     })
 }

@@ -75,6 +75,8 @@ struct StatusAnswer {
     worker: WorkerStatus,
     dead_letter_topic: Option<String>,
     guarantee: &'static str,
+    /// Why the worker waits for its schema registry, while it does.
+    schema_registry_wait: Option<String>,
     #[serde(flatten)]
     standbys: StandbysStatus,
 }
@@ -82,8 +84,10 @@ struct StatusAnswer {
 async fn status(State(admin): State<Arc<Admin>>) -> Response {
     let dead_letter_topic = admin.board.dead_letter_topic();
     let guarantee = admin.board.guarantee().name();
+    let schema_registry_wait = admin.board.registry_wait();
     let (worker, standbys) = (admin.board.snapshot(), admin.board.standbys());
-    Json(StatusAnswer { worker, dead_letter_topic, guarantee, standbys }).into_response()
+    Json(StatusAnswer { worker, dead_letter_topic, guarantee, schema_registry_wait, standbys })
+        .into_response()
 }
 
 #[cfg(test)]
@@ -92,6 +96,19 @@ mod tests {
     use std::net::Ipv4Addr;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpStream;
+
+    #[tokio::test]
+    async fn the_status_has_the_reason_while_the_worker_waits_for_its_registry() {
+        let board = StatusBoard::default();
+        let admin = Arc::new(Admin { application_id: "app".to_owned(), board: board.clone() });
+        for reason in [Some("no such subject"), None] {
+            board.set_registry_wait(reason);
+            let body = status(State(admin.clone())).await.into_body();
+            let body = axum::body::to_bytes(body, 4096).await.unwrap();
+            let answer: serde_json::Value = serde_json::from_slice(&body).unwrap();
+            assert_eq!(answer["schemaRegistryWait"].as_str(), reason);
+        }
+    }
 
     #[tokio::test]
     async fn a_port_full_of_half_sent_requests_answers_the_next_one() {

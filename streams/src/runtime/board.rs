@@ -126,16 +126,15 @@ impl StatusBoard {
 
     /// Shows why the worker waits for its schema registry, or that it no longer does.
     pub(super) fn set_registry_wait(&self, reason: Option<&str>) {
-        let message = reason.map(|reason| format!("waiting for the schema registry: {reason}"));
         let mut board = self.0.lock();
-        if let Some(message) = message.as_ref().filter(|_| message != board.registry_wait) {
-            tracing::warn!("{message}");
+        if let Some(reason) = reason.filter(|_| reason != board.registry_wait.as_deref()) {
+            tracing::warn!("{}", waiting_for_registry(reason));
         }
-        board.registry_wait = message;
+        board.registry_wait = reason.map(str::to_owned);
     }
 
-    pub(super) fn waits_for_registry(&self) -> bool {
-        self.0.lock().registry_wait.is_some()
+    pub(super) fn registry_wait(&self) -> Option<String> {
+        self.0.lock().registry_wait.clone()
     }
 
     pub(super) fn committed(&self) {
@@ -245,7 +244,8 @@ impl StatusBoard {
             state: board.state,
             message: board
                 .registry_wait
-                .clone()
+                .as_deref()
+                .map(waiting_for_registry)
                 .or_else(|| board.message.clone())
                 .or_else(|| board.remark()),
             lag: tasks.iter().flat_map(|t| &t.inputs).map(InputStatus::lag).sum(),
@@ -260,6 +260,10 @@ impl StatusBoard {
             restarts: board.restarts,
         }
     }
+}
+
+fn waiting_for_registry(reason: &str) -> String {
+    format!("waiting for the schema registry: {reason}")
 }
 
 fn sum(a: TaskCounters, b: TaskCounters) -> TaskCounters {

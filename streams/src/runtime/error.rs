@@ -70,9 +70,18 @@ pub(super) enum SessionError {
     PartitionsChanged(TaskId),
     #[error("the broker does not say where the claim of a changelog was written")]
     ClaimNotFound,
+    #[error(
+        "sinks give different schemas for the subject `{0}`: give all of them the same schema, or all none"
+    )]
+    TwoSchemas(String),
 }
 
 impl SessionError {
+    /// Whether another session would end the same way.
+    pub(super) fn is_final(&self) -> bool {
+        matches!(self, Self::StateRefused(_) | Self::Record(_) | Self::TwoSchemas(_))
+    }
+
     /// Whether another producer has taken the worker's transactional id, or its transaction has timed out.
     pub(super) fn is_fenced(&self) -> bool {
         matches!(self, Self::Transaction(TransactionError::Fenced(_)))

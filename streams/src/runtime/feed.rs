@@ -1,6 +1,7 @@
 //! Reads the committed records of changelogs into the states of tasks. The next records are fetched while these are applied.
 
 use super::error::SessionError;
+use super::polled::Polled;
 use super::workshop::{Workshop, now_ms};
 use crate::store::CACHE_BYTES;
 use crate::store::changelog::COMMIT_HEADER;
@@ -144,21 +145,18 @@ impl Feed {
         records: Vec<ConsumerRecord>,
         tasks: &mut [Reading],
     ) -> Result<(), SessionError> {
-        let mut records = records.into_iter().peekable();
-        while let Some(id) = records.peek().map(ConsumerRecord::topic_partition) {
-            let is_same = |r: &ConsumerRecord| r.partition == id.partition && r.topic == id.topic;
-            let rows = std::iter::from_fn(|| records.next_if(is_same)).filter_map(|record| {
+        let mut polled = Polled::new(records);
+        while let Some((id, records)) = polled.next_partition() {
+            let rows = records.filter_map(|record| {
                 let header = record.headers.into_iter().find(|(name, _)| *name == COMMIT_HEADER);
                 let row = (record.key?, record.value, record.timestamp_ms);
                 Some((record.offset, row, header.and_then(|(_, value)| value)))
             });
             let place = self.places.get(&id);
-            match place.and_then(|(index, store)| Some((tasks.get_mut(*index)?, *store))) {
-                Some((Reading { task, .. }, store)) => {
-                    task.apply(store, rows)?;
-                    task.note_epoch(store, self.consumer.leader_epoch(&id).unwrap_or(-1));
-                }
-                None => rows.for_each(drop),
+            let place = place.and_then(|(index, store)| Some((tasks.get_mut(*index)?, *store)));
+            if let Some((Reading { task, .. }, store)) = place {
+                task.apply(store, rows)?;
+                task.note_epoch(store, self.consumer.leader_epoch(&id).unwrap_or(-1));
             }
         }
         self.note_truncations(tasks);

@@ -2,7 +2,8 @@
 //!
 //! * [`Worker`], [`WorkerHandle`]: start, status, stop.
 //! * `thread`: one session after another; `session`: the loop of poll → process → commit; `error`: what ends it.
-//! * `read`, `process`, `commit`: the three parts of that loop; `offsets`: where inputs begin, and what the group is told of them.
+//! * `read`, `process`, `commit`: the three parts of that loop; `polled`: a poll by partitions;
+//!   `offsets`: where inputs begin, and what the group is told of them.
 //! * `membership`: how the worker joins; `group_topology`: what it sends to a streams group.
 //! * `rebalance`: tasks come and go; `assignment`: which ones;
 //!   `lost`: what becomes of results when the group has given the partitions to others.
@@ -51,6 +52,7 @@ mod partition_check;
 mod partitions;
 mod plain;
 mod plan;
+mod polled;
 mod process;
 mod producers;
 mod purge;

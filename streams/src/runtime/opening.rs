@@ -124,7 +124,7 @@ impl Workshop {
             engine: self
                 .topology
                 .engine_of(id.subtopology)
-                .unwrap_or(&self.engine)
+                .unwrap_or(&self.engine.with_stop(&self.stop))
                 .open(&names, id.partition)?,
             incarnation: fastrand::u64(..),
         })?)

@@ -26,7 +26,8 @@ impl StreamThread {
     pub(super) fn process(&self, session: &mut Session) -> Result<(), SessionError> {
         let ids: Vec<TaskId> = session.tasks.tasks.keys().copied().collect();
         // A refused result is recognised by its input, which for a merged update depends on when the cache is flushed.
-        let merges = session.sender.transactions().is_none_or(|open| open.refusals.is_empty());
+        let merges =
+            session.sender.transactions().is_none_or(|open| !open.refusals.concern_any_input());
         let cache_bytes = if merges { self.workshop.topology.cache_max_bytes() } else { 0 };
         session.tasks.share_caches(cache_bytes, session.sender.guarantee());
         let mut results = Results::default();

@@ -2,6 +2,7 @@
 
 use super::error::SessionError;
 use super::plan::Plan;
+use super::polled::is_same_partition;
 use super::session::Session;
 use super::thread::StreamThread;
 use crate::task::{Failure, Input};
@@ -61,9 +62,7 @@ pub(super) fn check_topics(
     plan: &Plan,
     records: &[ConsumerRecord],
 ) -> Result<(), SessionError> {
-    let same =
-        |a: &ConsumerRecord, b: &ConsumerRecord| (a.partition, &a.topic) == (b.partition, &b.topic);
-    for record in records.chunk_by(same).filter_map(<[_]>::first) {
+    for record in records.chunk_by(is_same_partition).filter_map(<[_]>::first) {
         let found = consumer.topic_id(&record.topic_partition());
         let expected = plan.topic_ids.get(&record.topic);
         if found.is_some() && found.as_ref() != expected {

@@ -109,6 +109,7 @@ impl StreamThread {
     ) -> Result<(), SessionError> {
         let mut wanted = self.tasks_of(session, assigned)?;
         self.close_tasks(session, |id, inputs| wanted.get(&id).is_none_or(|now| now != inputs))?;
+        session.sender.keep_refusals_of(assigned);
         if session.tasks.is_empty() {
             self.renew_sender(session)?;
         }

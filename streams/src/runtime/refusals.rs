@@ -34,6 +34,10 @@ impl Sent {
         Sent { of: Input { topic, partition, offset, ..Input::default() }, result }
     }
 
+    fn partition(&self) -> TopicPartition {
+        TopicPartition::new(self.of.topic.clone(), self.of.partition)
+    }
+
     fn is_of(&self, input: &Input) -> bool {
         let of = &self.of;
         (of.offset, of.partition, &of.topic) == (input.offset, input.partition, &input.topic)
@@ -78,6 +82,11 @@ impl Refusals {
         self.0.is_empty()
     }
 
+    /// Whether an input has to be processed again. Timers do not count: one may never make its refused result again.
+    pub(super) fn concern_any_input(&self) -> bool {
+        self.0.iter().any(|refusal| !refusal.sent.is_of(&Input::none()))
+    }
+
     pub(super) fn concern(&self, input: &Input) -> bool {
         self.0.iter().any(|refusal| refusal.sent.is_of(input))
     }
@@ -103,10 +112,14 @@ impl Refusals {
     /// Forgets the refusals of the input before `processed`, and those of timers once one was met.
     pub(super) fn committed(&mut self, processed: &BTreeMap<TopicPartition, i64>) {
         let any_met = self.0.iter().any(|refusal| refusal.is_met);
-        self.0.retain(|Refusal { sent: Sent { of, .. }, .. }| {
-            let next = processed.get(&TopicPartition::new(of.topic.clone(), of.partition));
-            next.map_or(!any_met, |next| of.offset >= *next)
+        self.0.retain(|Refusal { sent, .. }| {
+            processed.get(&sent.partition()).map_or(!any_met, |next| sent.of.offset >= *next)
         });
+    }
+
+    /// Forgets the refusals of partitions that the worker no longer has, and those of timers, whose tasks may have gone.
+    pub(super) fn assigned(&mut self, partitions: &[TopicPartition]) {
+        self.0.retain(|refusal| partitions.contains(&refusal.sent.partition()));
     }
 }
 
@@ -139,6 +152,28 @@ mod tests {
             refusals.committed(&BTreeMap::from([(TopicPartition::new("in", 0), next)]));
             assert_eq!(refusals.concern(&sent(5, "").of), is_kept);
         }
+    }
+
+    #[test]
+    fn a_refusal_is_kept_while_its_task_is_restored_and_forgotten_when_that_has_moved() {
+        let (mut refusals, [own, other]) =
+            (Refusals::default(), [0, 1].map(|number| TopicPartition::new("in", number)));
+        refuse(&mut refusals, sent(5, "first"));
+        refusals.assigned(&[own, other.clone()]);
+        refusals.committed(&BTreeMap::from([(other.clone(), 9)]));
+        assert!(refusals.concern_any_input());
+        refusals.assigned(&[other]);
+        assert!(refusals.is_empty());
+    }
+
+    #[test]
+    fn the_refused_result_of_a_timer_is_left_out_and_does_not_count_as_an_input() {
+        let of_timer = || Sent::new(sent(0, "first").result, &Input::none());
+        let mut refusals = Refusals::default();
+        refuse(&mut refusals, of_timer());
+        refusals.committed(&BTreeMap::new());
+        assert!(!refusals.concern_any_input());
+        assert!(refusals.of_result(&of_timer()).is_some());
     }
 
     #[test]

@@ -16,6 +16,10 @@ const SLOW: Duration = Duration::from_secs(1);
 impl Workshop {
     /// Waits until everything can be written.
     pub(super) fn await_written_schemas(&self) -> Result<(), SessionError> {
+        // The registry may refuse one for the other, and a sink without a schema would wait for the one that comes after it.
+        if let Some(subject) = self.registry_formats.subject_with_two_schemas() {
+            return Err(SessionError::TwoSchemas(subject.to_owned()));
+        }
         while !self.fetch_all(self.registry_formats.for_writing())? {}
         Ok(())
     }
@@ -77,7 +81,7 @@ impl Workshop {
         let fetched = match tokio::time::timeout(SLOW, &mut fetch).await {
             Ok(fetched) => fetched,
             Err(_) => {
-                if !self.board.waits_for_registry() {
+                if self.board.registry_wait().is_none() {
                     self.board.set_registry_wait(Some("it has not answered yet"));
                 }
                 fetch.await

@@ -50,6 +50,13 @@ impl Sender {
         self.transactions().is_some_and(|transactions| transactions.refusals.concern(input))
     }
 
+    /// Forgets what was refused for other partitions than these.
+    pub(super) fn keep_refusals_of(&mut self, assigned: &[TopicPartition]) {
+        if let Writer::Transactional(transactions) = &mut self.writer {
+            transactions.refusals.assigned(assigned);
+        }
+    }
+
     /// Whether the partitions were lost that it wrote for without transactions: it writes nothing more.
     pub(super) fn has_ended(&self) -> bool {
         matches!(&self.writer, Writer::Plain(plain) if plain.has_ended())

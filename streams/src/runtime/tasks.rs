@@ -1,6 +1,7 @@
 //! The tasks that a worker has now, and the records that wait for them.
 
 use super::assignment::Inputs;
+use super::polled::Polled;
 use crate::store::CACHE_BYTES;
 use crate::task::{Input, InputQueues, Task};
 use crate::topology::{Guarantee, TaskId};
@@ -60,18 +61,15 @@ impl Tasks {
 
     /// Adds the records of the consumer's last poll to their queues.
     pub(super) fn enqueue(&mut self, records: Vec<ConsumerRecord>, consumer: &Consumer) {
-        let mut records = records.into_iter().peekable();
-        while let Some(id) = records.peek().map(ConsumerRecord::topic_partition) {
-            let is_same = |r: &ConsumerRecord| r.partition == id.partition && r.topic == id.topic;
-            let inputs = std::iter::from_fn(|| records.next_if(is_same)).map(input);
+        let mut polled = Polled::new(records);
+        while let Some((id, records)) = polled.next_partition() {
+            let inputs = records.map(input);
             let inputs = inputs.inspect(|input| self.polled_bytes += input.bytes());
             let task = self.by_input.get(&id).and_then(|task| self.tasks.get(task));
-            match task.and_then(|task| Some((task, self.queues.get_mut(&task.id())?))) {
-                Some((task, queues)) => {
-                    queues
-                        .extend(&id, inputs, consumer.leader_epoch(&id), |i| task.timestamp_of(i));
-                }
-                None => inputs.for_each(drop),
+            if let Some(task) = task
+                && let Some(queues) = self.queues.get_mut(&task.id())
+            {
+                queues.extend(&id, inputs, consumer.leader_epoch(&id), |i| task.timestamp_of(i));
             }
         }
         self.queues.values_mut().for_each(|queues| queues.set_lags(|id| consumer.current_lag(id)));

@@ -67,7 +67,7 @@ impl StreamThread {
             let began = Instant::now();
             match self.session() {
                 Ok(()) | Err(SessionError::Stopped) => break,
-                Err(error @ (SessionError::StateRefused(_) | SessionError::Record(_))) => {
+                Err(error) if error.is_final() => {
                     self.leave_group();
                     self.fail(&error);
                     break;

@@ -16,6 +16,7 @@ use fjall::{Database, Keyspace, KeyspaceCreateOptions, PersistMode};
 use std::ops::Bound;
 use std::path::Path;
 use std::sync::Arc;
+use tokio_util::sync::CancellationToken;
 
 pub(super) const META: &[u8] = &[0];
 const ROW: u8 = 1;
@@ -26,6 +27,7 @@ const MEMTABLE_BYTES: u64 = 8 * 1024 * 1024;
 #[derive(Clone)]
 pub struct FjallStores {
     shared: Arc<Reopened>,
+    stop: CancellationToken,
 }
 
 impl std::fmt::Debug for FjallStores {
@@ -40,7 +42,12 @@ impl FjallStores {
     ///
     /// After an error of one of its stores, all of them must be dropped, and opened again.
     pub fn open(path: &Path) -> Result<FjallStores, StoreError> {
-        Ok(FjallStores { shared: Arc::new(Reopened::open(path)?) })
+        Ok(FjallStores { shared: Arc::new(Reopened::open(path)?), stop: CancellationToken::new() })
+    }
+
+    /// The same database. Once `stop` is cancelled, loads into the stores that this opens wait for no flush or compaction.
+    pub(crate) fn with_stop(&self, stop: &CancellationToken) -> FjallStores {
+        FjallStores { shared: self.shared.clone(), stop: stop.clone() }
     }
 
     /// Writes what is still in the operating system's buffers to the disk.
@@ -76,12 +83,14 @@ impl StateEngine for FjallStores {
             keyspaces.push(self.keyspace(&database, store, partition)?);
         }
         let names = stores.iter().map(|s| (*s).to_owned()).collect();
-        Ok(Box::new(FjallTask { shared: self.shared.clone(), database, keyspaces, names }))
+        let FjallStores { shared, stop } = self.clone();
+        Ok(Box::new(FjallTask { shared, stop, database, keyspaces, names }))
     }
 }
 
 struct FjallTask {
     shared: Arc<Reopened>,
+    stop: CancellationToken,
     database: Database,
     keyspaces: Vec<Keyspace>,
     names: Vec<String>,

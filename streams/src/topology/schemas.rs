@@ -4,6 +4,7 @@ use super::{NodeKind, Topic, Topology};
 use crate::{Fetch, Format, Purpose};
 use bytes::Bytes;
 use protocol::Str;
+use std::collections::BTreeMap;
 
 /// Empty for most topologies.
 #[derive(Clone, Debug, Default)]
@@ -60,6 +61,14 @@ impl RegistryFormats {
         [(&self.keys, key), (&self.values, value)].into_iter().flat_map(move |(formats, bytes)| {
             let formats = formats.iter().filter(move |(read, _)| read == topic);
             formats.filter_map(move |(_, format)| format.fetch(Purpose::Reading(bytes?)))
+        })
+    }
+
+    /// A subject for which sinks give different schemas, or only some give one.
+    pub(crate) fn subject_with_two_schemas(&self) -> Option<&str> {
+        let mut first = BTreeMap::new();
+        self.written.iter().filter_map(Format::subject).find_map(|(subject, schema)| {
+            (*first.entry(subject).or_insert(schema) != schema).then_some(subject)
         })
     }
 

@@ -2,9 +2,10 @@
 
 use apache_avro::types::Value as Avro;
 use bytes::Bytes;
-use streams_formats::Language;
+use streams::{Serde, StreamsBuilder, Value, WorkerState};
+use streams_formats::{Language, SchemaRegistry};
 
-use crate::platform::{Platform, json};
+use crate::platform::{Platform, in_time, json, wait_for_message};
 
 const ORDER: &str = r#"{"type":"record","name":"Order","fields":[{"name":"item","type":"int"}]}"#;
 
@@ -74,5 +75,31 @@ pipelines:
         assert_eq!((&result.key.unwrap()[5..], result.value), (&[0, 8, 7][..], Some("7".into())));
     }
     assert_eq!(worker.status().failed, 0);
+    platform.stop(worker).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sinks_of_one_topic_need_the_same_schema_or_subjects_of_their_own() {
+    let platform = Platform::start(&["in", "out"]).await;
+    let registry = SchemaRegistry::new(&platform.proxy_url).unwrap();
+    let topology = |sinks: &[(&str, Option<&str>)]| {
+        let builder = StreamsBuilder::new();
+        let orders = builder.stream::<String, Value>("in");
+        for (subject, schema) in sinks {
+            let format = registry.writer(Language::Avro, subject, *schema).unwrap();
+            orders.to_with("out", Serde::String.into(), format);
+        }
+        builder.build().unwrap()
+    };
+    let (other, order) = (ORDER.replace("Order", "Other"), ("out-value", Some(ORDER)));
+    for first in [None, Some(other.as_str())] {
+        let worker = platform.worker(topology(&[("out-value", first), order])).await;
+        wait_for_message(&worker, "different schemas for the subject `out-value`").await;
+        assert_eq!(worker.status().state, WorkerState::Error);
+        in_time(worker.shutdown()).await;
+    }
+    platform.produce("in", 0, None, Some(r#"{"item":7}"#.into())).await;
+    let worker = platform.worker(topology(&[order, order, ("other", Some(&other))])).await;
+    assert_eq!(platform.read_as(Language::Avro, "out", 3).await, [r#"{"item":7}"#; 3]);
     platform.stop(worker).await;
 }

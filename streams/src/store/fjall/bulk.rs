@@ -37,7 +37,7 @@ impl FjallTask {
         for (store, (keyspace, rows)) in self.keyspaces.iter().zip(rows).enumerate() {
             let meta = meta.as_ref().and_then(|meta| meta.get(store));
             if rows.bytes() >= MIN_TABLE_BYTES {
-                wait_for_compaction(&self.database, keyspace)?;
+                wait_for_compaction(&self.database, keyspace, &self.stop)?;
                 if keyspace.contains_key(NEVER_CLEARED)? {
                     add_table(keyspace, rows, meta)?;
                     continue;

@@ -4,6 +4,7 @@
 
 use fjall::{AbstractTree, Database, Keyspace, PersistMode};
 use std::time::Duration;
+use tokio_util::sync::CancellationToken;
 
 /// Tables that wait for compaction, from which on a load does.
 const MAX_NEW_TABLES: usize = 16;
@@ -11,9 +12,15 @@ const MAX_NEW_TABLES: usize = 16;
 const PAUSE: Duration = Duration::from_millis(10);
 
 /// Waits until the keyspace has flushed the last load and has room for another table. It compacts on this thread too.
-pub(super) fn wait_for_compaction(database: &Database, keyspace: &Keyspace) -> fjall::Result<()> {
+///
+/// After `stop` it does not wait: the few loads that still come do no harm, and the first one after the next start waits for them.
+pub(super) fn wait_for_compaction(
+    database: &Database,
+    keyspace: &Keyspace,
+    stop: &CancellationToken,
+) -> fjall::Result<()> {
     let is_full = || keyspace.l0_table_count() >= MAX_NEW_TABLES;
-    while is_full() || keyspace.sealed_memtable_count() > 0 {
+    while !stop.is_cancelled() && (is_full() || keyspace.sealed_memtable_count() > 0) {
         // It fails if one of fjall's threads has.
         database.persist(PersistMode::Buffer)?;
         if is_full() {
@@ -47,7 +54,7 @@ mod tests {
     fn the_wait_ends_if_no_other_thread_compacts() {
         let dir = tempfile::tempdir().unwrap();
         let (database, keyspace) = behind(dir.path());
-        wait_for_compaction(&database, &keyspace).unwrap();
+        wait_for_compaction(&database, &keyspace, &CancellationToken::new()).unwrap();
         assert!(keyspace.l0_table_count() < MAX_NEW_TABLES);
         assert_eq!(keyspace.get("key").unwrap().unwrap(), (MAX_NEW_TABLES - 1).to_string());
     }
@@ -57,6 +64,22 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let (database, keyspace) = behind(dir.path());
         std::fs::remove_dir_all(keyspace.path()).unwrap();
-        assert!(wait_for_compaction(&database, &keyspace).is_err());
+        assert!(wait_for_compaction(&database, &keyspace, &CancellationToken::new()).is_err());
+    }
+
+    #[test]
+    fn the_wait_for_a_flush_that_never_comes_ends_with_a_stop() {
+        let dir = tempfile::tempdir().unwrap();
+        let (database, keyspace) = behind(dir.path());
+        keyspace.insert("key", "unflushed").unwrap();
+        assert!(keyspace.tree.rotate_memtable().is_some());
+        let (stop, (sender, ended)) = (CancellationToken::new(), std::sync::mpsc::channel());
+        let seen = stop.clone();
+        std::thread::spawn(move || {
+            sender.send(wait_for_compaction(&database, &keyspace, &seen).is_ok())
+        });
+        assert!(ended.recv_timeout(5 * PAUSE).is_err());
+        stop.cancel();
+        assert_eq!(ended.recv_timeout(Duration::from_secs(60)), Ok(true));
     }
 }

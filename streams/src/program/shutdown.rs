@@ -7,11 +7,11 @@ use tokio_util::sync::CancellationToken;
 const EXIT_INTERRUPTED: i32 = 130;
 
 /// A token that is cancelled by the first SIGINT or SIGTERM. The second one ends the process at once, for somebody
-/// who does not want to wait for a clean stop.
+/// who does not want to wait for a clean stop. It must be called in a Tokio runtime.
 ///
 /// # Errors
 /// When the process may not listen to signals.
-pub(crate) fn on_signal() -> std::io::Result<CancellationToken> {
+pub fn on_signal() -> std::io::Result<CancellationToken> {
     let mut interrupt = signal(SignalKind::interrupt())?;
     let mut terminate = signal(SignalKind::terminate())?;
     let token = CancellationToken::new();
