@@ -2,8 +2,9 @@
 
 use futures_util::FutureExt;
 use protocol::Str;
+use tokio::time::timeout;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, PATIENCE};
 
 #[tokio::test]
 async fn a_call_that_is_suspended_while_it_connects_holds_up_no_other() {
@@ -17,7 +18,8 @@ async fn a_call_that_is_suspended_while_it_connects_holds_up_no_other() {
     assert!((&mut connecting).now_or_never().is_none());
     assert!((&mut suspended).now_or_never().is_none());
 
-    assert_eq!(client.topic(&topic).await.unwrap().partitions.len(), 1);
-    assert_eq!(suspended.await.unwrap().partitions.len(), 1);
-    assert_eq!(connecting.await.unwrap().len(), 1);
+    let other = timeout(PATIENCE, client.topic(&topic)).await.expect("another call is held up");
+    assert_eq!(other.unwrap().partitions.len(), 1);
+    assert_eq!(timeout(PATIENCE, suspended).await.unwrap().unwrap().partitions.len(), 1);
+    assert_eq!(timeout(PATIENCE, connecting).await.unwrap().unwrap().len(), 1);
 }

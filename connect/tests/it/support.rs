@@ -13,7 +13,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 /// How long anything may take before a test gives up.
-const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
 /// A broker, and one worker at a time on it.
 pub(crate) struct Platform {
@@ -35,13 +35,18 @@ impl Platform {
     }
 
     pub(crate) async fn without_worker() -> Platform {
+        Platform::with_broker_configs(&[]).await
+    }
+
+    /// It has no worker yet.
+    pub(crate) async fn with_broker_configs(configs: &[(&str, &str)]) -> Platform {
         // `RUST_LOG=connect=debug` shows what a test's worker does.
         let filter = tracing_subscriber::EnvFilter::from_default_env();
         let _ = tracing_subscriber::fmt().with_env_filter(filter).with_test_writer().try_init();
         let dir = TempDir::new().unwrap();
         std::fs::create_dir(dir.path().join("files")).unwrap();
         let http = reqwest::Client::new();
-        let broker = TestBroker::start(&[]).await;
+        let broker = TestBroker::start(configs).await;
         Platform { dir, broker, worker: None, apart: None, flush_interval_ms: 100, http }
     }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+use tokio_util::task::AbortOnDropHandle;
 
 use super::{Forward, Lease};
 use crate::api::ConnectError;
@@ -39,8 +40,17 @@ impl TaskOwner for Owner {
 
     fn fence_predecessors(&self) -> BoxFuture<'_, Result<(), ConnectError>> {
         Box::pin(async {
-            let fenced = self.worker.fence_earlier_tasks(&self.id.connector, Forward::Twice).await;
-            fenced.map_err(not_fenced)
+            loop {
+                // Fencing holds locks that the worker needs to join its group, so it must not be suspended with the task.
+                let (worker, name) = (Arc::clone(&self.worker), self.id.connector.clone());
+                let attempt = tokio::spawn(fence_within(self.lease.clone(), worker, name));
+                match AbortOnDropHandle::new(attempt).await {
+                    Ok(Some(fenced)) => return fenced.map_err(not_fenced),
+                    // The task is polled, so the lease holds again.
+                    Ok(None) => {}
+                    Err(_) => return Err(not_fenced(HerderError::Closed)),
+                }
+            }
         })
     }
 
@@ -51,6 +61,19 @@ impl TaskOwner for Owner {
             let wanted = self.worker.machine.lock().wanted_task(&self.id);
             Ok(is_fenced && wanted.is_some_and(|(spec, _)| spec == self.spec))
         })
+    }
+}
+
+/// `None` if the lease runs out first.
+async fn fence_within(
+    lease: Lease,
+    worker: Arc<Started>,
+    connector: String,
+) -> Option<Result<(), HerderError>> {
+    tokio::select! {
+        biased;
+        () = lease.run_out() => None,
+        fenced = worker.fence_earlier_tasks(&connector, Forward::Twice) => Some(fenced),
     }
 }
 

@@ -10,6 +10,7 @@ mod probe;
 mod proxy;
 mod sharing;
 mod strangers;
+mod suspended;
 
 use std::collections::BTreeMap;
 

@@ -18,7 +18,17 @@ pub(super) struct Proxy {
 }
 
 impl Proxy {
+    /// While the way is cut, it closes new connections at once.
     pub(super) async fn start(broker: SocketAddr) -> Proxy {
+        Proxy::listen(broker, false).await
+    }
+
+    /// While the way is cut, it keeps new connections open without an answer.
+    pub(super) async fn holding(broker: SocketAddr) -> Proxy {
+        Proxy::listen(broker, true).await
+    }
+
+    async fn listen(broker: SocketAddr, holds: bool) -> Proxy {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let (is_cut, cuts) = watch::channel(false);
@@ -28,6 +38,9 @@ impl Proxy {
             while let Ok((worker, _)) = listener.accept().await {
                 let (mut cuts, cutter) = (cuts.clone(), cutter.clone());
                 tokio::spawn(async move {
+                    if holds {
+                        let _ = cuts.wait_for(|is_cut| !*is_cut).await;
+                    }
                     tokio::select! {
                         biased;
                         _ = cuts.wait_for(|is_cut| *is_cut) => {}

@@ -1,0 +1,98 @@
+//! A lone worker whose lease ends while a task is in the middle of something that the worker needs to join again.
+
+use connect::herder::PutMode;
+use connect::{WorkerConfig, WorkerHandle};
+use serde_json::json;
+
+use super::proxy::Proxy;
+use super::{join, member_config, probe, put_probe, until_shared};
+use crate::support::{PATIENCE, Platform, append, eventually};
+
+/// A worker with a short session behind a proxy that holds connections.
+struct Alone {
+    platform: Platform,
+    proxy: Proxy,
+    worker: WorkerHandle,
+    group: String,
+}
+
+impl Alone {
+    async fn start(properties: &[(&str, &str)]) -> Alone {
+        let platform =
+            Platform::with_broker_configs(&[("group.min.session.timeout.ms", "1000")]).await;
+        let proxy = Proxy::holding(platform.bootstrap().parse().unwrap()).await;
+        let mut config =
+            WorkerConfig { bootstrap: proxy.address.to_string(), ..member_config(&platform) };
+        for (key, value) in [("session.timeout.ms", "3000")].iter().chain(properties) {
+            config.properties.insert((*key).to_owned(), (*value).to_owned());
+        }
+        let group = config.group_id.clone();
+        Alone { platform, proxy, worker: join(config).await, group }
+    }
+
+    async fn put_file_source(&self) {
+        let config = json!({
+            "connector.class": "FileStreamSource", "file": "in.txt", "topic": "held-up",
+            "topic.creation.default.partitions": "1", "topic.creation.default.replication.factor": "1",
+        });
+        let config = serde_json::from_value(config).unwrap();
+        self.worker.herder().put_config("file", config, PutMode::Create, None).await.unwrap();
+    }
+
+    /// The lease has ended by then.
+    async fn until_expelled(&self) {
+        let admin = self.platform.client().admin();
+        eventually("the group is empty", || async {
+            let state = admin.describe_group(&self.group).await.unwrap().state;
+            if state == "Empty" { Ok(()) } else { Err(state) }
+        })
+        .await;
+    }
+
+    async fn assert_written(&self, lines: &[&str]) {
+        let records = self.platform.records("held-up", lines.len()).await;
+        let values = records.iter().map(|record| record.value.as_deref().unwrap());
+        let values: Vec<_> = values.map(|value| std::str::from_utf8(value).unwrap()).collect();
+        assert_eq!(values, lines);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_worker_joins_again_though_a_task_was_suspended_while_it_connected() {
+    let test = async {
+        // The next request with the topic's name is the task's CreateTopics, for which it then connects again.
+        let alone = Alone::start(&[]).await;
+        let (workers, file) = ([&alone.worker], alone.platform.file("in.txt"));
+        put_probe(&alone.worker, "beside", 1).await;
+        alone.put_file_source().await;
+        until_shared(&workers, "beside", 1).await;
+        until_shared(&workers, "file", 1).await;
+        alone.proxy.cut_at(b"held-up");
+        append(&file, "one\ntwo\n");
+        alone.until_expelled().await;
+        append(&file, "three\n");
+        alone.proxy.cut(false);
+        alone.assert_written(&["one", "two", "three"]).await;
+        assert_eq!(probe::runs("beside")[0].starts, 1);
+        alone.worker.shutdown().await;
+    };
+    tokio::time::timeout(PATIENCE, test).await.expect("the tasks do not go on");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_worker_joins_again_though_a_task_was_suspended_while_it_fenced_earlier_ones() {
+    let test = async {
+        // A leader that gave up reading the config topic soon would assign without its producer.
+        let properties =
+            [("exactly.once.source.support", "enabled"), ("worker.sync.timeout.ms", "600000")];
+        let alone = Alone::start(&properties).await;
+        append(&alone.platform.file("in.txt"), "one\ntwo\n");
+        alone.proxy.cut_at(b"tasks-fencing-file");
+        alone.put_file_source().await;
+        alone.until_expelled().await;
+        alone.proxy.cut(false);
+        alone.assert_written(&["one", "two"]).await;
+        alone.worker.shutdown().await;
+    };
+    tokio::time::timeout(PATIENCE, test).await.expect("the task does not go on");
+}
