@@ -10,8 +10,6 @@ use super::topic_log::StoreError;
 
 /// How long to wait before a topic that could not be made is tried again.
 const BACK_OFF: Duration = Duration::from_millis(500);
-/// Attempts that may find too few brokers: one that has just started answers before it may hold replicas.
-const ATTEMPTS_WITH_TOO_FEW_BROKERS: usize = 20;
 
 /// A topic as it should be made when it does not exist.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,40 +61,30 @@ impl TopicSpec {
         }
     }
 
-    /// As [`TopicSpec::create`], however long the brokers are away: a task that needs the topic must not fail for that.
+    /// As [`TopicSpec::create`], however long the brokers are away: a task that needs the topic must not fail for that. It waits
+    /// about `for_more_brokers` while there are too few: one that has just started answers before it may hold replicas.
     ///
     /// # Errors
     /// When the broker refuses for good.
-    pub(crate) async fn create_when_possible(&self, admin: &Admin) -> Result<bool, StoreError> {
+    pub(crate) async fn create_when_possible(
+        &self,
+        admin: &Admin,
+        mut for_more_brokers: Duration,
+    ) -> Result<bool, StoreError> {
         loop {
             match self.create(admin).await {
                 Err(error) if error.is_retriable() => {
                     tracing::warn!(topic = self.name, %error, "trying again");
-                    tokio::time::sleep(BACK_OFF).await;
                 }
-                result => return result,
-            }
-        }
-    }
-
-    /// As [`TopicSpec::create_when_possible`], and waits a short time for brokers that are starting.
-    ///
-    /// # Errors
-    /// When the broker refuses for good.
-    pub(crate) async fn create_when_brokers_are_up(
-        &self,
-        admin: &Admin,
-    ) -> Result<bool, StoreError> {
-        for _ in 1..ATTEMPTS_WITH_TOO_FEW_BROKERS {
-            match self.create_when_possible(admin).await {
                 Err(StoreError::Create { error, .. })
-                    if error.code == ErrorCode::INVALID_REPLICATION_FACTOR =>
+                    if error.code == ErrorCode::INVALID_REPLICATION_FACTOR
+                        && !for_more_brokers.is_zero() =>
                 {
-                    tokio::time::sleep(BACK_OFF).await;
+                    for_more_brokers = for_more_brokers.saturating_sub(BACK_OFF);
                 }
                 result => return result,
             }
+            tokio::time::sleep(BACK_OFF).await;
         }
-        self.create_when_possible(admin).await
     }
 }

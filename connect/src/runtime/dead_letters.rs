@@ -1,6 +1,7 @@
 //! The dead-letter topic of a connector: the records that it could not handle, as they were.
 
 use std::collections::VecDeque;
+use std::time::Duration;
 
 use client::{Client, Delivery, ProduceError, Producer};
 use parking_lot::Mutex;
@@ -61,7 +62,7 @@ impl DeadLetters {
     /// Creates the topic, unless it is known to exist.
     pub(super) async fn create_topic(&self) -> Result<(), ConnectError> {
         let Some((client, spec)) = self.to_create.lock().clone() else { return Ok(()) };
-        spec.create_when_possible(&client.admin())
+        spec.create_when_possible(&client.admin(), Duration::ZERO)
             .await
             .map_err(|e| ConnectError::fatal(format!("cannot use the dead letter topic: {e}")))?;
         *self.to_create.lock() = None;

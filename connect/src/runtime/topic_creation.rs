@@ -1,5 +1,7 @@
 //! Makes the topics that a source writes to, where its configuration says how (KIP-158, the default group only).
 
+use std::time::Duration;
+
 use client::Client;
 
 use crate::api::ConnectError;
@@ -8,6 +10,9 @@ use crate::config::connector::{
 };
 use crate::config::{Config, Parsed, with_prefix};
 use crate::kafka::TopicSpec;
+
+/// How long a topic waits for brokers that are starting.
+const WAIT_FOR_MORE_BROKERS: Duration = Duration::from_secs(10);
 
 /// How a source's topics are made; without a configuration the broker's automatic creation decides.
 #[derive(Clone, Debug)]
@@ -29,7 +34,7 @@ impl TopicCreation {
     pub async fn ensure(&self, topic: &str) -> Result<(), ConnectError> {
         let Some(template) = &self.template else { return Ok(()) };
         let spec = TopicSpec { name: topic.to_owned(), ..template.clone() };
-        spec.create_when_brokers_are_up(&self.client.admin())
+        spec.create_when_possible(&self.client.admin(), WAIT_FOR_MORE_BROKERS)
             .await
             .map(|_| ())
             .map_err(|e| ConnectError::fatal(e.to_string()))
