@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::{Delivery, ProduceError};
-use futures_util::FutureExt;
 use protocol::Str;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, timeout_at};
@@ -12,12 +11,10 @@ use tokio_util::sync::CancellationToken;
 
 use super::pending_offsets::Pending;
 use super::progress::Progress;
+use super::sent_run::SentRun;
 use super::tolerance::ErrorHandler;
 use crate::api::{ConnectError, OffsetMap};
 use crate::kafka::OffsetStore;
-
-/// Acknowledged records that are taken between two looks at the clock, at most.
-const MAX_RECORDS_AT_ONCE: usize = 64;
 
 /// A record that was handed to the producer, or given up (then there is no delivery to wait for).
 #[derive(Debug)]
@@ -66,7 +63,7 @@ impl Committer {
     pub(super) async fn run_until(
         self,
         abandoned: &CancellationToken,
-        mut submitted: mpsc::Receiver<Submitted>,
+        mut submitted: mpsc::Receiver<impl Into<SentRun>>,
         commits: watch::Sender<u64>,
     ) -> Result<(), ConnectError> {
         let mut pending = Pending::default();
@@ -80,10 +77,8 @@ impl Committer {
             let is_idle = next.is_none();
             match next {
                 Some(None) => break Ok(()),
-                Some(Some(record)) => {
-                    let taken =
-                        self.take_acknowledged(record, &mut submitted, &mut pending, abandoned);
-                    if let Err(end) = taken.await {
+                Some(Some(run)) => {
+                    if let Err(end) = self.take(run.into(), &mut pending, abandoned).await {
                         break match end {
                             End::Failed(error) => Err(error),
                             End::Abandoned => Ok(()),
@@ -104,34 +99,29 @@ impl Committer {
         result.and(self.flush(&mut pending, &commits).await)
     }
 
-    /// Takes `first` and the records behind it, up to the first one whose acknowledgement has to be waited for.
-    async fn take_acknowledged(
+    /// Waits for the acknowledgements of a run, and takes its offsets up to the first record whose failure is not tolerated.
+    async fn take(
         &self,
-        first: Submitted,
-        submitted: &mut mpsc::Receiver<Submitted>,
+        run: SentRun,
         pending: &mut Pending,
         abandoned: &CancellationToken,
     ) -> Result<(), End> {
-        let behind = std::iter::from_fn(|| submitted.try_recv().ok());
-        for mut record in std::iter::once(first).chain(behind).take(MAX_RECORDS_AT_ONCE) {
-            let mut has_waited = false;
-            if let Some(delivery) = &mut record.delivery {
-                let at_once = (&mut *delivery).now_or_never();
-                has_waited = at_once.is_none();
-                let delivered = match at_once {
-                    Some(delivered) => delivered,
-                    None => tokio::select! {
-                        biased;
-                        delivered = delivery => delivered,
-                        () = abandoned.cancelled() => Err(ProduceError::Closed),
-                    },
-                };
-                delivered.map(drop).or_else(|error| self.tolerate(&record.topic, &error))?;
+        let failures = tokio::select! {
+            biased;
+            // What is acknowledged counts, also when tokio would have this task yield first.
+            failures = tokio::task::unconstrained(run.failures) => failures,
+            () = abandoned.cancelled() => vec![(0, ProduceError::Closed)],
+        };
+        let (mut failures, mut topics) =
+            (failures.into_iter().peekable(), run.topics.iter().enumerate());
+        for origin in run.origins {
+            if origin.is_sent
+                && let Some((number, topic)) = topics.next()
+                && let Some((_, error)) = failures.next_if(|(failed, _)| *failed == number)
+            {
+                self.tolerate(topic, &error)?;
             }
-            pending.add(record.partition, record.offset);
-            if has_waited {
-                break;
-            }
+            pending.add(origin.partition, origin.offset);
         }
         Ok(())
     }

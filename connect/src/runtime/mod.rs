@@ -1,7 +1,7 @@
 //! What runs the tasks: one tokio task each, watched over by [`task::supervise_for`]. It knows nothing of the herder.
 //!
 //! * [`event`], [`reporting`], [`owner`]: what a task reports, and what it asks its worker.
-//! * [`source_task`], [`committer`]: poll → transform → convert → produce → commit.
+//! * [`source_task`], `sent_run`, [`committer`]: poll → transform → convert → produce → commit.
 //! * `exactly_once`, [`fencing`]: the same in transactions. [`source_offsets`]: where a source's offsets are.
 //! * [`sink_task`]: consume → convert → transform → put → flush → commit; `subscription`: of which topics.
 //! * [`conversion`]: between Kafka's bytes and Connect's values, record by record.
@@ -27,6 +27,7 @@ pub mod owner;
 mod pending_offsets;
 pub mod progress;
 pub mod reporting;
+mod sent_run;
 pub(crate) mod settings;
 pub(crate) mod shared;
 pub mod sink_task;

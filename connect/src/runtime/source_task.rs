@@ -9,6 +9,7 @@ mod at_least_once;
 pub(super) mod in_flight;
 pub(super) mod pipeline;
 pub(super) mod polling;
+mod submitter;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -8,7 +8,7 @@ use crate::api::{ConnectError, TransactionEnd};
 use crate::kafka::OffsetStore;
 use crate::runtime::letter::Letter;
 use crate::runtime::pending_offsets::Pending;
-use crate::runtime::source_task::in_flight::InFlight;
+use crate::runtime::source_task::in_flight::{InFlight, cost_of};
 use crate::runtime::source_task::pipeline::{Output, Prepared, check_size};
 use crate::runtime::source_task::polling::{Polling, Writer};
 use crate::runtime::supervision::Supervision;
@@ -71,9 +71,12 @@ impl TransactionWriter {
             Box::pin(self.producer.begin_transaction()).await.map_err(failed)?;
             self.is_open = true;
         }
-        let bytes = self.in_flight.wait_for_room(&record).await;
-        let delivery = self.producer.send(record).await.map_err(failed)?;
-        self.in_flight.add(delivery, bytes);
+        let bytes = cost_of(&record);
+        if !self.in_flight.fits(bytes) {
+            Box::pin(self.hand_over()).await?;
+            Box::pin(self.in_flight.wait_for_room(bytes)).await;
+        }
+        self.in_flight.gather(record, bytes);
         Ok(())
     }
 
@@ -90,6 +93,7 @@ impl TransactionWriter {
             return Ok(());
         }
         if end == TransactionEnd::Abort && self.is_open {
+            self.hand_over().await?;
             self.producer.abort_transaction().await.map_err(failed)?;
             self.is_open = false;
         }
@@ -98,6 +102,7 @@ impl TransactionWriter {
         for record in self.offsets.records(&self.id.connector, &changes) {
             self.send(record).await?;
         }
+        self.hand_over().await?;
         self.supervision.check_ownership().await;
         self.producer.commit_transaction().await.map_err(failed)?;
         (self.is_open, self.has_committed) = (false, true);
@@ -124,6 +129,15 @@ impl Writer for TransactionWriter {
             Some(end) => Box::pin(self.end_transaction(end)).await,
             None => Ok(()),
         }
+    }
+
+    async fn hand_over(&mut self) -> Result<(), ConnectError> {
+        if let Some((records, taken)) = self.in_flight.unsent() {
+            self.supervision.check_ownership().await;
+            self.producer.send_all(records, taken).await.map_err(failed)?;
+            self.in_flight.close_run();
+        }
+        Ok(())
     }
 
     async fn end_batch(&mut self) -> Result<(), ConnectError> {

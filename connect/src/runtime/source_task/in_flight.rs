@@ -1,12 +1,16 @@
-//! Keeps what a task's producer holds within the task's share of the worker's budget.
+//! Gathers a task's records into runs for its producer, and keeps both within the task's share of the worker's budget.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
-use client::{Delivery, ProducerRecord};
+use client::{Deliveries, ProducerRecord};
 use futures_util::FutureExt;
 use protocol::records::BatchBuilder;
 
-use crate::runtime::budget::Share;
+use crate::runtime::budget::{MIN_SHARE_BYTES, Share};
+
+/// A run has so many bytes at most, unless it is one record. They return to the budget together.
+const MAX_RUN_BYTES: usize = MIN_SHARE_BYTES;
 
 /// About what the worker keeps of a record beside its bytes: its source offset and its delivery.
 const BOOKKEEPING_BYTES: usize = 256;
@@ -16,33 +20,77 @@ pub(crate) fn size_of_record(record: &ProducerRecord) -> usize {
     BatchBuilder::record_bound(record.key.as_deref(), record.value.as_deref(), &record.headers)
 }
 
-/// The records that may still be in the producer's buffer, oldest first, with their bytes.
+/// The bytes that the budget counts for a record.
+pub(in crate::runtime) fn cost_of(record: &ProducerRecord) -> usize {
+    size_of_record(record) + BOOKKEEPING_BYTES
+}
+
+/// The records that wait for the producer or may still be in its buffer.
 #[derive(Debug)]
 pub(in crate::runtime) struct InFlight {
     share: Share,
-    records: VecDeque<(Delivery, usize)>,
+    /// The records of the open run, and what they cost.
+    gathered: Vec<ProducerRecord>,
+    gathered_bytes: usize,
+    /// The first records of the open run, which the producer has taken.
+    taken: Deliveries,
+    /// Closed runs, oldest first, with their bytes.
+    runs: VecDeque<(Arc<Deliveries>, usize)>,
 }
 
 impl InFlight {
     pub(in crate::runtime) fn new(share: Share) -> InFlight {
-        InFlight { share, records: VecDeque::new() }
+        let (gathered, taken, runs) = Default::default();
+        InFlight { share, gathered, gathered_bytes: 0, taken, runs }
     }
 
-    /// Waits until the record fits into the share, or is the only one. Returns the bytes for [`InFlight::add`].
-    pub(in crate::runtime) async fn wait_for_room(&mut self, record: &ProducerRecord) -> usize {
-        let bytes = size_of_record(record) + BOOKKEEPING_BYTES;
-        while self.share.held() + bytes > self.share.for_producer() && self.wait_for_oldest().await
-        {
-        }
-        bytes
+    /// Whether a record of this cost fits into the open run and the share. If not, the run is to be sent and closed first.
+    pub(in crate::runtime) fn fits(&self, bytes: usize) -> bool {
+        self.gathered_bytes + bytes <= MAX_RUN_BYTES && self.has_room(bytes)
     }
 
-    pub(in crate::runtime) fn add(&mut self, delivery: Delivery, bytes: usize) {
-        self.records.push_back((delivery, bytes));
+    fn has_room(&self, bytes: usize) -> bool {
+        self.share.held() + bytes <= self.share.for_producer()
+    }
+
+    /// Waits until a record of this cost fits into the share, or is the only one.
+    pub(in crate::runtime) async fn wait_for_room(&mut self, bytes: usize) {
+        while !self.has_room(bytes) && self.wait_for_oldest().await {}
+    }
+
+    pub(in crate::runtime) fn gather(&mut self, record: ProducerRecord, bytes: usize) {
+        self.gathered.push(record);
+        self.gathered_bytes += bytes;
         self.share.hold(self.share.held() + bytes);
     }
 
-    /// Returns the bytes of the records that have left the producer to the budget.
+    /// The arguments of the producer's `send_all`; none when it has taken everything.
+    pub(in crate::runtime) fn unsent(&mut self) -> Option<(&[ProducerRecord], &mut Deliveries)> {
+        let unsent = self.gathered.get(self.taken.len()..).filter(|unsent| !unsent.is_empty())?;
+        Some((unsent, &mut self.taken))
+    }
+
+    /// How many records of the open run the producer has taken.
+    pub(super) fn taken(&self) -> usize {
+        self.taken.len()
+    }
+
+    /// Removes the first record that the producer has not taken.
+    pub(super) fn skip_one(&mut self) -> Option<ProducerRecord> {
+        let first = self.taken.len();
+        (first < self.gathered.len()).then(|| self.gathered.remove(first))
+    }
+
+    /// Closes the open run, and returns its records. Those that the producer has not taken are never sent.
+    pub(in crate::runtime) fn close_run(
+        &mut self,
+    ) -> (Arc<Deliveries>, std::vec::Drain<'_, ProducerRecord>) {
+        let taken = Arc::new(std::mem::take(&mut self.taken));
+        self.runs.push_back((Arc::clone(&taken), std::mem::take(&mut self.gathered_bytes)));
+        (taken, self.gathered.drain(..))
+    }
+
+    /// Returns the bytes of the runs that have left the producer to the budget.
     pub(in crate::runtime) fn release_finished(&mut self) {
         // Else tokio would let only a few of them be ready in one turn.
         while tokio::task::unconstrained(self.wait_for_oldest()).now_or_never() == Some(true) {}
@@ -52,13 +100,13 @@ impl InFlight {
         while self.wait_for_oldest().await {}
     }
 
-    /// False when there is no record.
+    /// False when there is no closed run.
     async fn wait_for_oldest(&mut self) -> bool {
-        let Some((delivery, bytes)) = self.records.front_mut() else { return false };
+        let Some((deliveries, bytes)) = self.runs.front() else { return false };
         // A failure is met by the committer, or fails the transaction.
-        let _ = delivery.await;
+        deliveries.failures().await;
         self.share.hold(self.share.held() - *bytes);
-        self.records.pop_front();
+        self.runs.pop_front();
         true
     }
 }

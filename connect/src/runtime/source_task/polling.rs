@@ -1,7 +1,9 @@
 //! The loop of a source task, whatever its guarantee of delivery.
 
+use std::pin::pin;
 use std::sync::Arc;
 
+use futures_util::future::poll_immediate;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -24,7 +26,10 @@ pub(in crate::runtime) trait Writer {
     /// Takes the poll's record with this index. It may be dropped: then the loop ends.
     async fn write(&mut self, index: usize, record: Prepared) -> Result<(), ConnectError>;
 
-    /// All records of the poll were taken.
+    /// Gives the producer the records that were gathered. It may be dropped: then the loop ends.
+    async fn hand_over(&mut self) -> Result<(), ConnectError>;
+
+    /// All records of the poll were taken and handed over.
     async fn end_batch(&mut self) -> Result<(), ConnectError>;
 
     /// No more records come for now. It may be dropped: then the loop ends.
@@ -126,10 +131,22 @@ impl Polling {
                 if end.is_cancelled() {
                     return Ok(false);
                 }
-                let prepared = pipeline.prepare(record, reporter).await?;
+                let mut preparing = pin!(pipeline.prepare(record, reporter));
+                let prepared = match poll_immediate(&mut preparing).await {
+                    Some(Ok(prepared)) => prepared,
+                    // The records before this one do not wait for it, and are written also if it fails.
+                    Some(Err(error)) => return writer.hand_over().await.and(Err(error)),
+                    None => {
+                        let preparing = async { Ok(preparing.await) };
+                        tokio::try_join!(writer.hand_over(), preparing)?.1?
+                    }
+                };
                 writer.write(index, prepared).await?;
                 progress.advance();
+                // A large poll must not keep the thread from other tasks.
+                tokio::task::coop::consume_budget().await;
             }
+            writer.hand_over().await?;
             Ok::<_, ConnectError>(true)
         };
         let has_written_all = tokio::select! {

@@ -5,6 +5,7 @@ mod exactly_once;
 mod host;
 mod offset_topics;
 mod plugins;
+mod runs;
 mod source_letters;
 mod stalls;
 mod upgrades;

@@ -1,0 +1,45 @@
+//! A source hands its records to the producer in runs, and one in the middle of a run fails.
+
+use client::Isolation::ReadCommitted;
+use client::NewTopic;
+use serde_json::{Value, json};
+
+use super::{numbers, values};
+use crate::support::append;
+
+/// More than a run has.
+const GOOD: usize = 300;
+
+async fn assert_commits_up_to(bad: &str, mut config: Value) {
+    let mut platform = super::start(&[]).await;
+    let topic = NewTopic::new("t").with_partitions(1).with_config("max.message.bytes", "2000");
+    platform.client().admin().create_topics(vec![topic]).await.unwrap();
+    let before = numbers(0..GOOD).join("\n") + "\n";
+    append(&platform.file("in.txt"), &format!("{before}{bad}\n1\n2\n"));
+    for (key, value) in
+        [("connector.class", "FileStreamSource"), ("file", "in.txt"), ("topic", "t")]
+    {
+        config[key] = json!(value);
+    }
+    platform.create("a", config).await;
+    platform.until_state("a", Some(0), "FAILED").await;
+    let offsets = platform.get("/connectors/a/offsets").await.1;
+    assert_eq!(offsets["offsets"][0]["offset"]["position"], before.len(), "{offsets}");
+    assert_eq!(values(&platform, "t", ReadCommitted).await[..GOOD], numbers(0..GOOD));
+    platform.stop_worker().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn offsets_are_committed_up_to_a_record_that_the_broker_refuses() {
+    assert_commits_up_to(&"long".repeat(1000), json!({})).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn offsets_are_committed_up_to_a_record_that_cannot_be_transformed() {
+    let config = json!({
+        "transforms": "number",
+        "transforms.number.type": "org.apache.kafka.connect.transforms.Cast$Value",
+        "transforms.number.spec": "int64",
+    });
+    assert_commits_up_to("no number", config).await;
+}
