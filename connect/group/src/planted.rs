@@ -23,11 +23,13 @@ pub enum Planted {
     DelayNeverEnds,
     /// The leader assigns a job in the round in which it revokes it.
     AssignWhileRevoking,
+    /// A worker whose jobs are suspended does not get into the next generation, so they never go on.
+    SuspendedForEver,
 }
 
 impl Planted {
     /// All of them.
-    pub const ALL: [Planted; 10] = [
+    pub const ALL: [Planted; 11] = [
         Planted::LeaseFromAnswer,
         Planted::EndedLeaseRenewed,
         Planted::RebalanceTimeoutIgnored,
@@ -38,6 +40,7 @@ impl Planted {
         Planted::NoRejoinAfterRevocation,
         Planted::DelayNeverEnds,
         Planted::AssignWhileRevoking,
+        Planted::SuspendedForEver,
     ];
 }
 

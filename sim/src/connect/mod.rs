@@ -10,10 +10,11 @@
 //! | `worker`, `jobs` | a worker's process: reads configs, and starts, runs and stops jobs |
 //! | `configs` | the config topic |
 //! | `faults` | kills, restarts, pauses and partitions of up to 10 minutes, failovers, config changes |
+//! | `outage` | a run with one fault: the coordinator is away for longer than a lone worker's lease |
 //! | `check` | what must never happen, and what must hold after healing |
 //!
 //! Not simulated: a replaced coordinator that still answers heartbeats, and a JoinGroup that arrives after a later one of the
-//! same worker. The group protocol protects against neither.
+//! same worker. The group protocol protects against neither. Nor are the locks that a worker's tasks share with its membership.
 
 mod check;
 mod client;
@@ -21,6 +22,7 @@ mod configs;
 mod coordinator;
 mod faults;
 mod jobs;
+mod outage;
 mod plan;
 mod requests;
 mod responses;
@@ -30,7 +32,7 @@ mod world;
 pub use connect_group::Planted as Bug;
 
 use crate::Violation;
-use world::World;
+use world::{Checked, World};
 
 /// What a run did.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -75,9 +77,24 @@ impl Report {
 /// # Errors
 /// The first broken promise; its step is the simulation's time in milliseconds.
 pub fn run(seed: u64, bug: Option<Bug>, trace: bool) -> Result<Report, Violation> {
-    let mut world = World::new(seed, bug, trace);
-    let result = world.run();
-    result.map_err(|what| Violation { seed, step: world.now as u32, what })
+    report_of(seed, World::new(seed, bug, trace), World::run)
+}
+
+/// Runs one worker whose coordinator is away for longer than its lease, and comes back.
+///
+/// # Errors
+/// As [`run`], and when the suspended jobs do not go on where they were.
+pub fn run_outage(seed: u64, bug: Option<Bug>, trace: bool) -> Result<Report, Violation> {
+    report_of(seed, World::new(seed, bug, trace), World::run_outage)
+}
+
+fn report_of(
+    seed: u64,
+    mut world: World,
+    run: fn(&mut World) -> Checked,
+) -> Result<Report, Violation> {
+    run(&mut world).map_err(|what| Violation { seed, step: world.now as u32, what })?;
+    Ok(Report { simulated_ms: world.now, ..world.report })
 }
 
 /// What the first of `seeds` that shows a planted bug finds.

@@ -109,15 +109,25 @@ impl World {
         }
     }
 
-    pub(super) fn run(&mut self) -> Checked<Report> {
+    pub(super) fn run(&mut self) -> Checked {
+        self.start();
+        self.after(10_000, Event::Fault(super::faults::FAULTS));
+        self.run_until(u64::MAX)
+    }
+
+    pub(super) fn start(&mut self) {
         self.trace(format_args!("{:?}", self.plan));
         self.at_coordinator(0, CoordinatorEvent::Loaded);
         for machine in 0..self.plan.workers {
             let after = self.random.u64(..5_000);
             self.after(after, Event::StartWorker(machine));
         }
-        self.after(10_000, Event::Fault(super::faults::FAULTS));
-        while let Some(((at, _), event)) = self.events.pop_first() {
+    }
+
+    /// It returns earlier when [`Event::CheckHealed`] finds everything in order.
+    pub(super) fn run_until(&mut self, end: u64) -> Checked {
+        while let Some(next) = self.events.first_entry().filter(|next| next.key().0 <= end) {
+            let ((at, _), event) = next.remove_entry();
             self.now = at;
             match event {
                 Event::Worker { machine, process, event } => {
@@ -133,7 +143,7 @@ impl World {
                 Event::CheckHealed => self.after(2_000, Event::CheckHealed),
             }
         }
-        Ok(Report { simulated_ms: self.now, ..self.report })
+        Ok(())
     }
 
     pub(super) fn next_id(&mut self) -> u64 {

@@ -1,7 +1,7 @@
 //! Connect workers from fixed seeds. More: `cargo xtask sim --scenario connect --seeds N`.
 #![allow(clippy::print_stdout)] // how many seeds a bug takes is worth knowing
 
-use sim::connect::{Bug, Report, find, run};
+use sim::connect::{Bug, Report, find, run, run_outage};
 
 const SEEDS: u64 = 50;
 /// A planted bug must be found within so many seeds.
@@ -25,6 +25,16 @@ fn every_planted_bug_is_found() {
         let found = find(bug, BUG_SEEDS).unwrap_or_else(|| panic!("{bug:?} was not found"));
         println!("{bug:?} after {} seeds: {}", found.seed + 1, found.what);
     }
+}
+
+#[test]
+fn a_lone_workers_jobs_go_on_when_its_coordinator_is_back() {
+    for seed in 0..SEEDS {
+        let report = run_outage(seed, None, false).unwrap_or_else(|broken| panic!("{broken}"));
+        assert!(report.resumptions > 0, "seed {seed}: {report:?}");
+    }
+    let found = run_outage(0, Some(Bug::SuspendedForEver), false).unwrap_err();
+    assert!(found.what.starts_with("long after healing"), "{found}");
 }
 
 #[test]

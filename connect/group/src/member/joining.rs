@@ -69,6 +69,9 @@ impl Member {
     pub fn assigned(&mut self, synced: Synced<'_>, now: u64) -> Result<(), WireError> {
         let mut assignment = Assignment::decode(synced.assignment).inspect_err(|_| self.lost())?;
         self.check_lease(now);
+        if planted!(self, SuspendedForEver) && self.is_suspended() {
+            return Ok(());
+        }
         let revoked = std::mem::take(&mut assignment.revoked);
         if !synced.protocol.is_cooperative() {
             self.owned.clear();
