@@ -4,7 +4,7 @@ mod names;
 mod read;
 mod write;
 
-pub(crate) use read::{read, read_shared};
+pub(crate) use read::{LayoutReader, read, read_shared};
 pub(crate) use write::write;
 
 /// Deepest nesting that is read, which is `serde_json`'s. Nothing deeper is written.

@@ -1,5 +1,9 @@
 //! JSON text → value. An integer that no 64 bits hold keeps its digits.
 
+mod layout;
+
+pub(crate) use layout::LayoutReader;
+
 use super::{MAX_DEPTH, end_of_plain_text, names};
 use crate::Value;
 use crate::value::{Map, integer};

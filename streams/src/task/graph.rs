@@ -3,12 +3,12 @@
 mod flow;
 
 use super::effects::{Effects, TopicFormat};
+use super::source::Source;
 use crate::processor::{Forwarded, Processor};
 use crate::store::StoreError;
-use crate::topology::{
-    Guarantee, Merging, NodeId, NodeKind, Subtopology, TimestampExtractor, Topic, Topology,
-};
+use crate::topology::{Guarantee, Merging, NodeId, NodeKind, Subtopology, Topic, Topology};
 use protocol::Str;
+use std::cell::RefCell;
 use std::collections::{BTreeSet, HashMap};
 
 enum Kind {
@@ -30,16 +30,9 @@ struct Unit {
     buffer: Vec<Forwarded>,
 }
 
-/// A source of the graph.
-pub(super) struct GraphSource {
-    pub unit: usize,
-    pub format: TopicFormat,
-    pub timestamp: Option<TimestampExtractor>,
-}
-
 pub(super) struct Graph {
     units: Vec<Unit>,
-    sources: Vec<GraphSource>,
+    sources: Vec<Source>,
     /// The units whose processors have asked to be resumed.
     unfinished: BTreeSet<usize>,
     /// Whether the processors' `init` was called.
@@ -86,10 +79,11 @@ impl Graph {
             let kind = match &node.kind {
                 NodeKind::Source(source) => {
                     let format = format(&source.topic, source.changes);
-                    sources.push(GraphSource {
+                    sources.push(Source {
                         unit,
                         format,
                         timestamp: details.timestamp.clone(),
+                        json: RefCell::default(),
                     });
                     Kind::Source
                 }
@@ -113,7 +107,7 @@ impl Graph {
         Graph { units, sources, unfinished: BTreeSet::new(), is_open: false }
     }
 
-    pub(super) fn source(&self, topic: &str) -> Option<&GraphSource> {
+    pub(super) fn source(&self, topic: &str) -> Option<&Source> {
         self.sources.iter().find(|source| source.format.topic.as_str() == topic)
     }
 
@@ -122,6 +116,11 @@ impl Graph {
             Kind::Sink(sink) => Some(sink),
             _ => None,
         })
+    }
+
+    /// See [`crate::json::LayoutReader::drop_values`].
+    pub(super) fn drop_read_values(&mut self) {
+        self.sources.iter_mut().for_each(|source| source.json.get_mut().drop_values());
     }
 
     pub(super) fn has_one_source(&self) -> bool {

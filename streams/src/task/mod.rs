@@ -3,7 +3,7 @@
 //! A [`Task`] is given input records and gives records to send. After a crash it resumes from the positions that its *state*
 //! includes, whatever the group says, so that no input is counted twice.
 //!
-//! * `queues`: which input record is next; `process`, `run`, `graph`, `effects`, `room`, `timers`: what becomes of it; `failures`: the error handlers;
+//! * `queues`: which input record is next; `source`, `process`, `run`, `graph`, `effects`, `room`, `timers`: what becomes of it; `failures`: the error handlers;
 //!   `cache`: merges updates.
 //! * `positions`, `origin`: what was read, and what was seen before.
 //! * `stores`, `uncommitted`, `scan`, `variables`: the state between two commits; `recent`: committed rows in memory; `parsed`: values of rows.
@@ -36,6 +36,7 @@ mod run;
 mod scan;
 #[cfg(feature = "simulation")]
 pub mod simulation;
+mod source;
 mod stores;
 mod timers;
 mod uncommitted;

@@ -1,15 +1,13 @@
 //! How a task takes input records and the wall clock.
 
-use super::effects::{Effects, JsonText};
-use super::graph::{Graph, GraphSource};
-use super::run::{Cause, NO_INPUT, origin_of};
-use super::{Clock, Failure, Input, ORIGIN_HEADER, Output, Task, Variable, change, origin};
+use super::effects::Effects;
+use super::graph::Graph;
+use super::run::{Cause, NO_INPUT};
+use super::{Clock, Failure, Input, Output, Task, Variable, origin};
 use crate::processor::Forwarded;
-use crate::record::{Headers, Record};
 use crate::store::StoreError;
 use crate::store::meta::{OriginOffset, OriginPartition};
-use crate::{Serde, Value};
-use protocol::{Str, Uuid};
+use protocol::Uuid;
 
 impl Task {
     /// Processes one record, and then calls the timers that stream time has reached. Records to send are appended to `out`, failures
@@ -30,22 +28,23 @@ impl Task {
         let Some(source) = self.graph.source(&input.topic) else { return Ok(()) };
         let unit = source.unit;
         self.counters.processed += 1;
-        let record = match read_record(input, source).and_then(|r| self.unless_too_far_ahead(r)) {
-            Ok(record) => record,
-            Err(message) => {
-                let failure =
-                    Failure { step: self.graph.name(unit), message, input: input.clone() };
-                self.handle(self.handlers.deserialization, failure, failures);
-                return Ok(());
-            }
+        let read = source.read(input);
+        let refusal = match &read {
+            Ok(record) => self.why_too_far_ahead(record.timestamp_ms),
+            Err(message) => Some(message.clone()),
         };
+        if let Some(message) = refusal {
+            let failure = Failure { step: self.graph.name(unit), message, input: input.clone() };
+            self.handle(self.handlers.deserialization, failure, failures);
+            return Ok(());
+        }
+        let mut next = Forwarded { record: read.ok(), window: None, child: None, held: None };
+        let Some(record) = &next.record else { return Ok(()) };
         if source.timestamp.is_some() && record.timestamp_ms < 0 {
             self.counters.dropped += 1;
             return Ok(());
         }
-        let is_json = source.format.value.serde() == Serde::Json && !source.format.changes;
-        let text = input.value.as_ref().filter(|_| is_json);
-        let json = text.map(|text| JsonText { value: record.value.clone(), text: text.clone() });
+        let json = source.json_text(input, &record.value);
         if record.timestamp_ms >= 0 {
             self.stores.variables.raise(Variable::STREAM_TIME, record.timestamp_ms);
         }
@@ -55,7 +54,6 @@ impl Task {
                 OriginPartition { topic: origin::topic_hash(topic_id), partition: input.partition };
             (from, OriginOffset { epoch: self.leader_epoch, offset: input.offset, index: 0 })
         });
-        let mut next = Forwarded::new(record);
         let cause = Cause { input: Some(input), json: json.as_ref(), descent };
         self.run(cause, out, failures, |graph, effects| {
             graph.run(unit, &mut next, effects)?;
@@ -71,6 +69,7 @@ impl Task {
         failures: &mut Vec<Failure>,
     ) -> Result<(), StoreError> {
         self.timers.wall_clock_ms = now_ms;
+        self.graph.drop_read_values();
         self.init(out, failures)?;
         if self.next_wall_clock_timer_ms().is_none_or(|due_ms| due_ms > now_ms) {
             return Ok(());
@@ -94,7 +93,7 @@ impl Task {
     pub fn timestamp_of(&self, input: &Input) -> i64 {
         let source = self.graph.source(&input.topic).filter(|source| source.timestamp.is_some());
         let timestamp_ms = match source {
-            Some(source) => read_record(input, source).map_or(-1, |record| record.timestamp_ms),
+            Some(source) => source.read(input).map_or(-1, |record| record.timestamp_ms),
             None => input.timestamp_ms,
         };
         if self.exceeded_limit_ms(timestamp_ms).is_some() { -1 } else { timestamp_ms }
@@ -111,12 +110,11 @@ impl Task {
         self.max_timestamp_ahead_ms.filter(|max_ms| self.stores.go_by_time && ahead_ms > *max_ms)
     }
 
-    fn unless_too_far_ahead(&self, record: Record) -> Result<Record, String> {
-        let Some(max_ms) = self.exceeded_limit_ms(record.timestamp_ms) else { return Ok(record) };
-        Err(format!(
-            "its timestamp: {} is further ahead of the worker's clock than the {max_ms} ms that processing.maxTimestampAheadMs \
-             allows, and would make all other records late",
-            record.timestamp_ms
+    fn why_too_far_ahead(&self, timestamp_ms: i64) -> Option<String> {
+        let max_ms = self.exceeded_limit_ms(timestamp_ms)?;
+        Some(format!(
+            "its timestamp: {timestamp_ms} is further ahead of the worker's clock than the {max_ms} ms that \
+             processing.maxTimestampAheadMs allows, and would make all other records late"
         ))
     }
 
@@ -148,29 +146,4 @@ fn call_timers(
             .call(unit, effects, |processor, context| processor.on_timer(context, timer, now_ms))?;
     }
     Ok(())
-}
-
-fn read_record(input: &Input, source: &GraphSource) -> Result<Record, String> {
-    let format = &source.format;
-    let key = format.key.read(input.key.as_ref()).map_err(|e| format!("its key: {e}"))?;
-    let (old, value) = match &input.value {
-        Some(bytes) if format.changes => {
-            change::read(&format.value, bytes).map_err(|e| format!("its value: {e}"))?
-        }
-        bytes => {
-            let value = format.value.read(bytes.as_ref()).map_err(|e| format!("its value: {e}"))?;
-            (Value::Null, value)
-        }
-    };
-    let is_users = |(name, _): &&(Str, _)| !format.internal || *name != ORIGIN_HEADER;
-    let headers: Headers = match input.headers.iter().any(|header| is_users(&header)) {
-        true => input.headers.iter().filter(is_users).cloned().collect(),
-        false => Headers::default(),
-    };
-    let mut record = Record { key, value, old, timestamp_ms: input.timestamp_ms, headers };
-    if let Some(extract) = &source.timestamp {
-        let extracted = extract(&record, &origin_of(Some(input)));
-        record.timestamp_ms = extracted.map_err(|e| format!("its timestamp: {e}"))?;
-    }
-    Ok(record)
 }

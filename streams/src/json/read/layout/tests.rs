@@ -1,0 +1,62 @@
+use super::*;
+
+fn read(reader: &mut LayoutReader, text: &str) -> Value {
+    reader.read(&Bytes::copy_from_slice(text.as_bytes())).unwrap()
+}
+
+#[test]
+fn after_any_layout_a_text_gives_what_it_gives_alone() {
+    let nested = |depth| format!(r#"{{"b":{}{},"a":2}}"#, "[".repeat(depth), "]".repeat(depth));
+    let (deepest, too_deep) = (nested(126), nested(127));
+    let texts = [
+        r#"{"b":1,"a":"x"}"#,
+        r#"{"b":{"a":[1.5]},"a":null}"#,
+        r#"{"b": 12345678901234567890,"a":"\n"}"#,
+        r#" { "b" : 1 , "\u0061" : 2 } "#,
+        r#" { "b" : 3 , "\u0061" : 4 } "#,
+        r#"{"a":1,"b":2}"#,
+        r#"{"b":1,"b":2}"#,
+        r#"{"b":1,"a":2,"b":3}"#,
+        r#"{"b":1}"#,
+        r#"{"b":01,"a":2}"#,
+        r#"{"b":,"a":2}"#,
+        r#"{"b":1,"a":2}}"#,
+        r#"{"b":1,"a":2"#,
+        "{}",
+        "[1]",
+        "",
+        &deepest,
+        &too_deep,
+    ];
+    let texts = texts.map(|text| Bytes::copy_from_slice(text.as_bytes()));
+    let plain = |read: Result<Value, serde_json::Error>| read.map_err(|error| error.to_string());
+    for first in &texts {
+        let mut reader = LayoutReader::default();
+        // All are kept, so that it shows if a later one changes an earlier one.
+        let all = || std::iter::once(first).chain(&texts);
+        let values: Vec<_> = all().map(|text| plain(reader.read(text))).collect();
+        assert_eq!(values, all().map(|text| plain(read_shared(text))).collect::<Vec<_>>());
+    }
+}
+
+#[test]
+fn a_layout_that_keeps_coming_is_learned() {
+    let mut reader = LayoutReader::default();
+    let is_known = |reader: &mut LayoutReader, text| {
+        let value = read(reader, text);
+        value.is_same_object(&Value::Map(reader.layout.as_ref().unwrap().map.clone()))
+    };
+    read(&mut reader, r#"{"a":1}"#);
+    assert!(is_known(&mut reader, r#"{"a":2}"#));
+    assert!((0..MISSES_TO_LEARN).all(|_| !is_known(&mut reader, r#"{"b":1}"#)));
+    assert!(is_known(&mut reader, r#"{"b":2}"#));
+}
+
+#[test]
+fn it_gives_the_buffers_of_its_records_back() {
+    let (mut reader, text) = (LayoutReader::default(), Bytes::from(br#"{"a":"x"}"#.to_vec()));
+    (0..3).for_each(|_| drop(reader.read(&text).unwrap()));
+    assert!(!text.is_unique());
+    reader.drop_values();
+    assert!(text.is_unique());
+}

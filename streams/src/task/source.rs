@@ -1,0 +1,66 @@
+//! A source of a task's graph, which reads inputs as records.
+
+use super::effects::{JsonText, TopicFormat};
+use super::run::origin_of;
+use super::{Input, ORIGIN_HEADER, change};
+use crate::json::LayoutReader;
+use crate::record::{Headers, Record};
+use crate::topology::TimestampExtractor;
+use crate::{Serde, SerdeError, Value};
+use protocol::Str;
+use std::cell::RefCell;
+
+pub(super) struct Source {
+    pub unit: usize,
+    pub format: TopicFormat,
+    pub timestamp: Option<TimestampExtractor>,
+    pub json: RefCell<LayoutReader>,
+}
+
+impl Source {
+    fn has_json(&self) -> bool {
+        self.format.value.serde() == Serde::Json && !self.format.changes
+    }
+
+    /// Fails with a message that says which part of the input is wrong.
+    #[inline]
+    pub(super) fn read(&self, input: &Input) -> Result<Record, String> {
+        let format = &self.format;
+        let key = format.key.read(input.key.as_ref()).map_err(|e| format!("its key: {e}"))?;
+        let (old, value) = self.read_value(input).map_err(|e| format!("its value: {e}"))?;
+        let is_users = |(name, _): &&(Str, _)| !format.internal || *name != ORIGIN_HEADER;
+        let headers: Headers = match input.headers.iter().any(|header| is_users(&header)) {
+            true => input.headers.iter().filter(is_users).cloned().collect(),
+            false => Headers::default(),
+        };
+        let mut record = Record { key, value, old, timestamp_ms: input.timestamp_ms, headers };
+        if let Some(extract) = &self.timestamp {
+            let extracted = extract(&record, &origin_of(Some(input)));
+            record.timestamp_ms = extracted.map_err(|e| format!("its timestamp: {e}"))?;
+        }
+        Ok(record)
+    }
+
+    /// The old and the new one.
+    #[inline]
+    fn read_value(&self, input: &Input) -> Result<(Value, Value), String> {
+        let format = &self.format.value;
+        let value = match &input.value {
+            Some(bytes) if self.format.changes => {
+                return change::read(format, bytes).map_err(|e| e.to_string());
+            }
+            Some(text) if self.has_json() => {
+                let value = self.json.borrow_mut().read(text);
+                value.map_err(|e| SerdeError::Json(e.to_string()).to_string())?
+            }
+            bytes => format.read(bytes.as_ref()).map_err(|e| e.to_string())?,
+        };
+        Ok((Value::Null, value))
+    }
+
+    /// `value` was read of `input`.
+    pub(super) fn json_text(&self, input: &Input, value: &Value) -> Option<JsonText> {
+        let text = input.value.as_ref().filter(|_| self.has_json())?;
+        Some(JsonText { value: value.clone(), text: text.clone() })
+    }
+}
