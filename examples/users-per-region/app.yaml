@@ -7,8 +7,6 @@ metadata:
 spec:
   clusterRef:
     name: demo
-  processing:
-    commitIntervalMs: 500
   sources:
     - name: moves
       topic: moves

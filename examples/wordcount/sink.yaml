@@ -13,3 +13,4 @@ spec:
     line.format: '{key}\t{value}'
     key.converter: org.apache.kafka.connect.storage.StringConverter
     value.converter: org.apache.kafka.connect.converters.LongConverter
+    consumer.override.isolation.level: read_committed

@@ -29,6 +29,8 @@ pub(super) struct Board {
     dead_letter_topic: Option<String>,
     /// What people should know though the worker runs.
     notice: Option<String>,
+    /// The same, for as long as a member is in the group.
+    group_warning: Option<String>,
     /// The brokers keep the worker waiting.
     waits: bool,
     /// Why the schema registry does.
@@ -52,7 +54,8 @@ impl Board {
         }
         let waits =
             "waiting for the brokers: they do not acknowledge what is written, or do not answer";
-        if self.waits { Some(waits.to_owned()) } else { self.notice.clone() }
+        let notice = self.group_warning.as_ref().or(self.notice.as_ref());
+        if self.waits { Some(waits.to_owned()) } else { notice.cloned() }
     }
 }
 
@@ -116,6 +119,10 @@ impl StatusBoard {
     /// Shown while the worker runs and has nothing else to say.
     pub(super) fn set_notice(&self, notice: String) {
         self.0.lock().notice = Some(notice);
+    }
+
+    pub(super) fn set_group_warning(&self, warning: Option<String>) {
+        self.0.lock().group_warning = warning;
     }
 
     /// Shows that the brokers do not answer, until what is returned is dropped.

@@ -61,7 +61,7 @@ impl StreamThread {
         );
         if known.is_none() {
             who.previous_member_id = self.replace_member_id(&who.member_id);
-            who.previous_instance_id = Some(Str::copy(&self.instance_id));
+            who.previous_instance_id = Some(self.previous_name()?.into());
             self.carried.lock().member_id = Some(who.member_id.clone());
         }
         Ok(consumer.join_streams_group(who)?)

@@ -15,7 +15,8 @@
 //! * `purge`: deletes what was read of repartition topics.
 //! * `results`: what tasks make; `sender`: sends it, by `plain` or `transactions` (`producers` chooses); `deliveries`: whether it arrived; `refusals`: what a transaction must
 //!   leave out; `dead_letters`, `letter`: what cannot be processed; `limits`: how large records may be.
-//! * `guarantee`: when the worker changes to transactions; `topic_ids`, `new_topics`: topics that were deleted and made anew.
+//! * `guarantee`: when the worker changes to transactions; `attempt`: whether the brokers give it any; `first_release`: workers of 0.1 in its group.
+//! * `topic_ids`, `new_topics`: topics that were deleted and made anew.
 //! * `schemas`: waits for a schema registry.
 //! * `status`, `board`, `admin_http`: what the worker shows of itself; `lag`: how far behind it is.
 //!
@@ -25,6 +26,7 @@
 
 mod admin_http;
 mod assignment;
+mod attempt;
 mod background;
 mod board;
 mod changelogs;
@@ -34,6 +36,7 @@ mod dead_letters;
 mod deliveries;
 mod error;
 mod feed;
+mod first_release;
 mod globals;
 mod group_topology;
 mod guarantee;

@@ -8,6 +8,7 @@ use super::{assignment, group_topology};
 use crate::task::store_specs;
 use crate::topology::TaskId;
 use client::{RebalanceEvent, TopicPartition};
+use std::time::Instant;
 
 impl StreamThread {
     pub(super) fn rebalance(
@@ -107,6 +108,7 @@ impl StreamThread {
         session: &mut Session,
         assigned: &[TopicPartition],
     ) -> Result<(), SessionError> {
+        self.carried.lock().new_topics.resumed(Instant::now());
         let mut wanted = self.tasks_of(session, assigned)?;
         self.close_tasks(session, |id, inputs| wanted.get(&id).is_none_or(|now| now != inputs))?;
         session.sender.keep_refusals_of(assigned);

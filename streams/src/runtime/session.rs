@@ -1,5 +1,6 @@
 //! One membership in the group: poll, process, commit, until something fails or the worker is stopped.
 
+use super::attempt::Attempt;
 use super::dead_letters::DeadLetters;
 use super::error::SessionError;
 use super::globals::Globals;
@@ -36,6 +37,7 @@ pub(super) struct Session {
     pub purge: Purge,
     pub last_commit: Instant,
     pub guarantee_checked: Instant,
+    pub attempt: Attempt,
     /// Up to where each input is processed, or where it begins.
     pub processed: BTreeMap<TopicPartition, i64>,
     /// Those of `processed` that the group may not know yet.

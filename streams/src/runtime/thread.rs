@@ -1,5 +1,6 @@
 //! The thread of a worker: one session after another, until it is stopped.
 
+use super::attempt::Attempt;
 use super::dead_letters::DeadLetters;
 use super::error::SessionError;
 use super::new_topics::NewTopics;
@@ -25,8 +26,6 @@ const FIRST_PAUSE: Duration = Duration::from_millis(500);
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 /// A session that lasted so long begins a new row of pauses.
 const STEADY: Duration = Duration::from_secs(60);
-/// A worker that waits so long for its topics may lose its partitions to others without knowing.
-const ABSENT: Duration = Duration::from_secs(5);
 
 /// What the thread is given.
 #[derive(Debug)]
@@ -50,6 +49,10 @@ pub(super) struct Carried {
     pub other_name: Option<String>,
     /// The id under which the worker is in a streams group.
     pub member_id: Option<Str>,
+    /// The brokers were asked for transactions in vain.
+    pub got_no_transactions: bool,
+    /// How often the timeout of transactions was doubled.
+    pub timeout_doublings: u32,
 }
 
 impl StreamThread {
@@ -129,16 +132,12 @@ impl StreamThread {
     fn session(&self) -> Result<(), SessionError> {
         let Workshop { runtime, admin, topology, application_id, board, stop, .. } = &self.workshop;
         board.set_state(WorkerState::Created, Some("looking for the cluster".to_owned()));
-        let began = Instant::now();
         let plan = runtime.block_on(async {
             tokio::select! {
                 () = stop.cancelled() => Err(SessionError::Stopped),
                 plan = plan::prepare(admin, topology, application_id, board) => Ok(plan?),
             }
         })?;
-        if began.elapsed() > ABSENT {
-            self.carried.lock().new_topics.keep(&[]);
-        }
         self.workshop.await_written_schemas()?;
         let globals = self.workshop.open_globals(&plan)?;
         let _answering = self.workshop.answer_queries(&plan)?;
@@ -158,11 +157,16 @@ impl StreamThread {
             purge: Purge::new(topology, application_id),
             last_commit: Instant::now(),
             guarantee_checked: Instant::now(),
+            attempt: Attempt::default(),
             uncommitted: BTreeMap::new(),
             processed: BTreeMap::new(),
             unreadable: None,
         };
         let outcome = self.poll_loop(&mut session);
+        self.carried.lock().new_topics.stopped(Instant::now());
+        if outcome.is_err() {
+            self.raise_timeout(&session.sender);
+        }
         self.end_session(session, outcome)
     }
 

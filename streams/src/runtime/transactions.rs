@@ -14,11 +14,13 @@ use client::{
     RecordMetadata, TopicPartition, TransactionCause, TransactionConfig, TransactionError,
     TransactionalProducer,
 };
+use std::time::{Duration, Instant};
 
 #[derive(Debug)]
 pub(super) struct Transactions {
     producer: TransactionalProducer,
-    is_open: bool,
+    /// When the open transaction began.
+    began: Option<Instant>,
     /// Dead letters have no fingerprint.
     pending: Pending<Option<Fingerprint>>,
     pub refusals: Refusals,
@@ -51,17 +53,21 @@ impl Transactions {
         let producer = TransactionalProducer::new(client, config, identity);
         producer.init_transactions().await?;
         let (pending, refusals) = (Pending::new(), Refusals::default());
-        Ok(Transactions { producer, is_open: false, pending, refusals })
+        Ok(Transactions { producer, began: None, pending, refusals })
     }
 
     pub(super) fn is_open(&self) -> bool {
-        self.is_open
+        self.began.is_some()
+    }
+
+    pub(super) fn is_open_longer_than(&self, limit: Duration) -> bool {
+        self.began.is_some_and(|began| began.elapsed() > limit)
     }
 
     async fn begin(&mut self) -> Result<(), TransactionError> {
-        if !self.is_open {
+        if !self.is_open() {
             until_known(async || self.producer.begin_transaction().await).await?;
-            self.is_open = true;
+            self.began = Some(Instant::now());
         }
         Ok(())
     }
@@ -166,12 +172,12 @@ impl Transactions {
 
     pub(super) async fn commit(&mut self) -> Result<(), TransactionError> {
         until_known(async || self.producer.commit_transaction().await).await?;
-        self.is_open = false;
+        self.began = None;
         Ok(())
     }
 
     pub(super) async fn abort(&mut self) -> Result<(), TransactionError> {
-        if std::mem::take(&mut self.is_open) {
+        if self.began.take().is_some() {
             self.pending = Pending::new();
             self.refusals.aborted();
             until_known(async || self.producer.abort_transaction().await).await?;

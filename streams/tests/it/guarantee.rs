@@ -1,9 +1,12 @@
 //! The guarantee of an app that has state and has chosen none.
 
 use crate::support::{Cluster, NEVER_MS, wait_for, word_count, words};
-use client::{AssignmentStrategy, Connection, ConnectionConfig, Consumer, ConsumerConfig};
+use client::{
+    AssignmentStrategy, Connection, ConnectionConfig, Consumer, ConsumerConfig, ProducerRecord,
+};
 use protocol::messages::UpdateFeaturesRequest;
 use protocol::messages::update_features_request::FeatureUpdateKey;
+use std::sync::Arc;
 use std::time::Duration;
 use streams::Guarantee::{AtLeastOnce, ExactlyOnceV2};
 use streams::WorkerState;
@@ -31,6 +34,26 @@ async fn turn_transactions_off(cluster: &Cluster) {
     assert_eq!(connection.call(&request).await.unwrap().error_code, 0);
 }
 
+async fn join_as_first_release(cluster: &Cluster) -> Consumer {
+    let config = ConsumerConfig {
+        group_id: Some("app".to_owned()),
+        group_instance_id: Some("app-Zk3vN0aQRhuX1cT5yLw8Pg-1c291ca3".to_owned()),
+        session_timeout_ms: 3_000,
+        heartbeat_interval_ms: 100,
+        ..ConsumerConfig::default()
+    };
+    let old =
+        Consumer::classic(&cluster.client, config).with_strategy(AssignmentStrategy::OnlyRange);
+    old.subscribe(vec!["other".to_owned()]).unwrap();
+    let join = async {
+        while old.assignment().is_empty() {
+            old.poll(POLL).await.unwrap();
+        }
+    };
+    timeout(PATIENCE, join).await.unwrap();
+    old
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn it_uses_transactions_where_the_brokers_have_them_and_runs_where_they_have_none() {
     for guarantee in [ExactlyOnceV2, AtLeastOnce] {
@@ -54,22 +77,7 @@ async fn it_uses_transactions_where_the_brokers_have_them_and_runs_where_they_ha
 async fn it_does_without_transactions_until_the_last_worker_of_the_first_release_has_left() {
     let cluster = Cluster::start_with(&[("group.min.session.timeout.ms", "1000")]).await;
     cluster.create(&[("lines", 1), ("word-counts", 1), ("other", 1)]).await;
-    let config = ConsumerConfig {
-        group_id: Some("app".to_owned()),
-        group_instance_id: Some("app-Zk3vN0aQRhuX1cT5yLw8Pg-1c291ca3".to_owned()),
-        session_timeout_ms: 3_000,
-        heartbeat_interval_ms: 100,
-        ..ConsumerConfig::default()
-    };
-    let old =
-        Consumer::classic(&cluster.client, config).with_strategy(AssignmentStrategy::OnlyRange);
-    old.subscribe(vec!["other".to_owned()]).unwrap();
-    let join = async {
-        while old.assignment().is_empty() {
-            old.poll(POLL).await.unwrap();
-        }
-    };
-    timeout(PATIENCE, join).await.unwrap();
+    let old = join_as_first_release(&cluster).await;
     cluster.produce_lines(&["a b a"]).await;
     let dir = tempfile::tempdir().unwrap();
     let worker = cluster.worker("app", &word_count(), dir.path()).await;
@@ -88,6 +96,65 @@ async fn it_does_without_transactions_until_the_last_worker_of_the_first_release
     timeout(PATIENCE, worker.caught_up()).await.unwrap().unwrap();
     assert_eq!(cluster.latest("word-counts").await, (words(&["a b a a"]), 4));
     assert_eq!(worker.status().restarts, 0);
+
+    let old = join_as_first_release(&cluster).await;
+    wait_for(&worker, |s| s.message.as_ref().is_some_and(|text| text.contains("release 0.1")))
+        .await;
+    old.close().await;
+    wait_for(&worker, |s| s.state == WorkerState::Running && s.message.is_none()).await;
+    worker.shutdown().await;
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn it_runs_where_the_brokers_give_no_coordinator_or_no_producer_id() {
+    for config in
+        [("transaction.state.log.replication.factor", "3"), ("transaction.max.timeout.ms", "1000")]
+    {
+        let cluster = Cluster::start_with(&[config]).await;
+        cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
+        cluster.produce_lines(&["a b a"]).await;
+        let dir = tempfile::tempdir().unwrap();
+        let worker = cluster.worker("app", &word_count(), dir.path()).await;
+        timeout(PATIENCE, worker.caught_up()).await.unwrap().unwrap();
+        assert_eq!(cluster.latest("word-counts").await, (words(&["a b a"]), 3));
+        assert_eq!((worker.guarantee(), worker.status().restarts), (AtLeastOnce, 0));
+        worker.shutdown().await;
+        cluster.shutdown().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn it_gets_past_a_step_that_takes_longer_than_the_first_timeout_of_a_transaction() {
+    let often = ("transaction.abort.timed.out.transaction.cleanup.interval.ms", "100");
+    let cluster = Cluster::start_with(&[often]).await;
+    cluster.create(&[("lines", 2), ("word-counts", 1)]).await;
+    // The first task opens the transaction in which the second is slow.
+    let mut lines = vec!["quick"; 100];
+    lines.push("slow");
+    let record = |line: &&'static str| ProducerRecord {
+        partition: Some(i32::from(*line == "slow")),
+        ..ProducerRecord::new("lines", *line).with_key(*line)
+    };
+    cluster.produce(lines.iter().map(record).collect()).await;
+    let builder = streams::StreamsBuilder::new();
+    builder
+        .stream::<String, String>("lines")
+        .map_values(|line: String| {
+            if line == "slow" {
+                std::thread::sleep(Duration::from_secs(11));
+            }
+            line
+        })
+        .group_by_key("by-line")
+        .count("counts")
+        .to_stream()
+        .to("word-counts");
+    let (topology, dir) = (Arc::new(builder.build().unwrap()), tempfile::tempdir().unwrap());
+    let worker = cluster.worker("app", &topology, dir.path()).await;
+    timeout(PATIENCE * 2, worker.caught_up()).await.unwrap().unwrap();
+    assert_eq!(cluster.latest("word-counts").await, (words(&lines), lines.len()));
+    assert_eq!(worker.guarantee(), ExactlyOnceV2);
     worker.shutdown().await;
     cluster.shutdown().await;
 }
