@@ -47,7 +47,7 @@ fn next(object: &Connector, found: Option<&Connect>) -> Option<Connect> {
     is_due.then(|| Connect { spec, ..found.clone() })
 }
 
-/// Image and configuration stay as whoever may edit the Connect has set them.
+/// Image and configuration, but for the config topic, stay as whoever may edit the Connect has set them.
 fn spec(object: &Connector, workers: &Workers, found: Option<&ConnectSpec>) -> ConnectSpec {
     let mut config = found.map(|found| found.config.clone()).unwrap_or_default();
     config.insert(CONFIG_TOPIC.to_owned(), config_topic(object));

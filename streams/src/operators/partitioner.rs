@@ -66,6 +66,16 @@ mod tests {
     use crate::{StreamsBuilder, TestDriver};
 
     #[test]
+    fn a_partitioner_of_a_repartition_topic_need_not_choose_the_same_after_a_crash() {
+        let builder = StreamsBuilder::new();
+        builder
+            .stream::<String, String>("in")
+            .repartition_by("any", None, |_, _, _| None)
+            .to("out");
+        assert_eq!(builder.build().unwrap().initial_guarantee(), crate::Guarantee::ExactlyOnceV2);
+    }
+
+    #[test]
     fn a_record_goes_once_to_each_partition_that_is_chosen_and_exists() {
         let builder = StreamsBuilder::new();
         let stream = builder.stream::<String, String>("in");

@@ -29,6 +29,7 @@ mod assignment;
 mod attempt;
 mod background;
 mod board;
+mod cache_limit;
 mod changelogs;
 mod commit;
 mod config;

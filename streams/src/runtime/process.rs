@@ -29,13 +29,14 @@ impl StreamThread {
         let merges =
             session.sender.transactions().is_none_or(|open| !open.refusals.concern_any_input());
         let cache_bytes = if merges { self.workshop.topology.cache_max_bytes() } else { 0 };
-        session.tasks.share_caches(cache_bytes, session.sender.guarantee());
+        let cache_bytes = self.carried.lock().cache_limit.bytes(cache_bytes, Instant::now());
+        session.tasks.share_caches(cache_bytes);
         let mut results = Results::default();
         for id in ids {
             loop {
                 let pause = self.run_task(session, id, &mut results)?;
                 self.send(session, &mut results)?;
-                self.send_remaining_results(session, id)?;
+                self.timed_flush(session, |session| self.send_remaining_results(session, id))?;
                 match pause {
                     Pause::Idle => break,
                     Pause::Send => {}
@@ -97,12 +98,28 @@ impl StreamThread {
 
     /// Sends all updates that the tasks' caches hold, as a commit must.
     pub(super) fn flush_caches(&self, session: &mut Session) -> Result<(), SessionError> {
-        for id in session.tasks.cached.clone() {
-            while session.tasks.tasks.get_mut(&id).is_some_and(Task::flush_cache) {
-                self.send_remaining_results(session, id)?;
+        self.timed_flush(session, |session| {
+            for id in session.tasks.cached.clone() {
+                while session.tasks.tasks.get_mut(&id).is_some_and(Task::flush_cache) {
+                    self.send_remaining_results(session, id)?;
+                }
             }
+            Ok(())
+        })
+    }
+
+    /// The time counts also if the flush fails, as it does when its transaction has timed out.
+    fn timed_flush(
+        &self,
+        session: &mut Session,
+        flush: impl FnOnce(&mut Session) -> Result<(), SessionError>,
+    ) -> Result<(), SessionError> {
+        let began = Instant::now();
+        let flushed = flush(session);
+        if session.sender.guarantee() == Guarantee::ExactlyOnceV2 {
+            self.carried.lock().cache_limit.note_flush(began.elapsed(), Instant::now());
         }
-        Ok(())
+        flushed
     }
 
     /// Sends the rest of the results of the task's last record, and what its cache has released, piece by piece.

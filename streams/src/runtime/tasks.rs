@@ -4,7 +4,7 @@ use super::assignment::Inputs;
 use super::polled::Polled;
 use crate::store::CACHE_BYTES;
 use crate::task::{Input, InputQueues, Task};
-use crate::topology::{Guarantee, TaskId};
+use crate::topology::TaskId;
 use client::{Consumer, ConsumerRecord, TopicPartition};
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ pub(super) struct Tasks {
     /// Of the records that were enqueued since the caches were last shared out.
     polled_bytes: usize,
     /// What the caches were last shared out for; `None` when tasks have come or gone since.
-    shared: Option<(usize, Guarantee)>,
+    shared: Option<usize>,
     /// The tasks that had a share of the cache of updates then.
     pub cached: Vec<TaskId>,
 }
@@ -85,14 +85,14 @@ impl Tasks {
     }
 
     /// Divides the worker's caches evenly among the tasks that can use them, and so the input that was polled.
-    pub(super) fn share_caches(&mut self, update_bytes: usize, guarantee: Guarantee) {
-        if self.shared.replace((update_bytes, guarantee)) != Some((update_bytes, guarantee)) {
-            let cached = self.tasks.values().filter(|task| task.can_cache(guarantee));
+    pub(super) fn share_caches(&mut self, update_bytes: usize) {
+        if self.shared.replace(update_bytes) != Some(update_bytes) {
+            let cached = self.tasks.values().filter(|task| task.can_cache());
             self.cached = cached.map(Task::id).collect();
             let with_state = self.tasks.values().filter(|task| task.has_state()).count();
             let row_bytes = usize::try_from(*CACHE_BYTES).unwrap_or_default() / with_state.max(1);
             for task in self.tasks.values_mut() {
-                task.set_cache(update_bytes / self.cached.len().max(1), guarantee);
+                task.set_cache(update_bytes / self.cached.len().max(1));
                 task.set_recent_max_bytes(row_bytes);
             }
         }

@@ -1,6 +1,7 @@
 //! The thread of a worker: one session after another, until it is stopped.
 
 use super::attempt::Attempt;
+use super::cache_limit::CacheLimit;
 use super::dead_letters::DeadLetters;
 use super::error::SessionError;
 use super::new_topics::NewTopics;
@@ -44,6 +45,7 @@ pub(super) struct StreamThread {
 /// What a session leaves to the next one.
 #[derive(Debug, Default)]
 pub(super) struct Carried {
+    pub cache_limit: CacheLimit,
     pub new_topics: NewTopics,
     /// The worker's name in the group since another one has taken `instance_id`. To take that back would only go on for ever.
     pub other_name: Option<String>,

@@ -8,7 +8,6 @@ mod values;
 use super::effects::JsonText;
 use super::{HashMap, Input};
 use crate::processor::Forwarded;
-use crate::topology::{Guarantee, Merging};
 use std::collections::VecDeque;
 use update::Update;
 use values::{add_size, write_key};
@@ -20,8 +19,6 @@ const ENTRY_BYTES: usize = size_of::<Update>() + 2 * size_of::<(Box<[u8]>, Box<U
 pub(super) struct Cache {
     /// 0 turns it off.
     max_bytes: usize,
-    /// `None` until it is set.
-    guarantee: Option<Guarantee>,
     /// By node and key.
     updates: HashMap<Box<[u8]>, Box<Update>>,
     bytes: usize,
@@ -33,14 +30,13 @@ pub(super) struct Cache {
 }
 
 impl Cache {
-    /// Whether it takes the changes for such a node. One that is off still does while it is flushed: no change may pass an earlier one.
-    pub(super) fn takes(&self, merging: Merging) -> bool {
-        self.guarantee.is_some_and(|guarantee| merging.is_allowed(guarantee))
-            && (self.max_bytes > 0 || self.has_released())
+    /// Whether it takes changes. One that is off still does while it is flushed: no change may pass an earlier one.
+    pub(super) fn takes_changes(&self) -> bool {
+        self.max_bytes > 0 || self.has_released()
     }
 
-    pub(super) fn set(&mut self, max_bytes: usize, guarantee: Guarantee) {
-        (self.max_bytes, self.guarantee) = (max_bytes, Some(guarantee));
+    pub(super) fn set_max_bytes(&mut self, max_bytes: usize) {
+        self.max_bytes = max_bytes;
         self.flush_if_full();
     }
 

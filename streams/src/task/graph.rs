@@ -6,7 +6,7 @@ use super::effects::{Effects, TopicFormat};
 use super::source::Source;
 use crate::processor::{Forwarded, Processor};
 use crate::store::StoreError;
-use crate::topology::{Guarantee, Merging, NodeId, NodeKind, Subtopology, Topic, Topology};
+use crate::topology::{NodeId, NodeKind, Subtopology, Topic, Topology};
 use protocol::Str;
 use std::cell::RefCell;
 use std::collections::{BTreeSet, HashMap};
@@ -24,8 +24,8 @@ struct Unit {
     child_names: Box<[Str]>,
     /// As indexes into the task's stores.
     stores: Box<[usize]>,
-    /// When what it is given waits in the task's cache.
-    merging: Merging,
+    /// Whether what it is given waits in the task's cache.
+    is_cached: bool,
     /// Kept between records, so that forwarding allocates nothing.
     buffer: Vec<Forwarded>,
 }
@@ -37,6 +37,7 @@ pub(super) struct Graph {
     unfinished: BTreeSet<usize>,
     /// Whether the processors' `init` was called.
     is_open: bool,
+    pub(super) has_own_repartitioner: bool,
 }
 
 impl Drop for Graph {
@@ -100,11 +101,12 @@ impl Graph {
                     .map(|c| Str::copy(&topology.node(*c).name))
                     .collect(),
                 stores: node.stores.iter().filter_map(|s| store_index.get(s).copied()).collect(),
-                merging: topology.merging(*id),
+                is_cached: topology.is_cached(*id),
                 buffer: Vec::new(),
             });
         }
-        Graph { units, sources, unfinished: BTreeSet::new(), is_open: false }
+        let has_own_repartitioner = topology.has_own_repartitioner(part);
+        Graph { units, sources, unfinished: BTreeSet::new(), is_open: false, has_own_repartitioner }
     }
 
     pub(super) fn source(&self, topic: &str) -> Option<&Source> {
@@ -131,8 +133,8 @@ impl Graph {
         self.sources.iter().filter(|source| source.format.internal).count() > 1
     }
 
-    pub(super) fn has_cached_units(&self, guarantee: Guarantee) -> bool {
-        self.units.iter().any(|unit| unit.merging.is_allowed(guarantee))
+    pub(super) fn has_cached_units(&self) -> bool {
+        self.units.iter().any(|unit| unit.is_cached)
     }
 
     pub(super) fn is_sink(&self, name: &Str) -> bool {

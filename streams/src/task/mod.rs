@@ -144,10 +144,11 @@ impl Task {
     }
 
     /// Whether the task makes the same output again when it is given the same input after a crash. Several inputs may come in another
-    /// order, a global table has other rows, the wall clock shows another time,
+    /// order, a global table has other rows, the wall clock shows another time, a partitioner may choose otherwise,
     /// timers are as `init` sets them, and without a store stream time begins again.
     pub(crate) fn is_repeatable(&self) -> bool {
         self.graph.has_one_source()
+            && !self.graph.has_own_repartitioner
             && self.stores.globals.is_none()
             && !self.timers.was_used(Clock::WallClock)
             && !self.timers.has_changed

@@ -6,7 +6,6 @@ use super::{Failure, Input, Output, Room, Task};
 use crate::record::Origin;
 use crate::store::StoreError;
 use crate::store::meta::{OriginOffset, OriginPartition};
-use crate::topology::Guarantee;
 use protocol::Str;
 
 /// The input record that results descend from, and the number of the next one.
@@ -38,13 +37,13 @@ impl Task {
     }
 
     /// Whether any of its updates can be merged.
-    pub(crate) fn can_cache(&self, guarantee: Guarantee) -> bool {
-        self.graph.has_cached_units(guarantee)
+    pub(crate) fn can_cache(&self) -> bool {
+        self.graph.has_cached_units()
     }
 
     /// Whoever turns the cache on has to call [`Task::flush_cache`] before each commit.
-    pub(crate) fn set_cache(&mut self, max_bytes: usize, guarantee: Guarantee) {
-        self.cache.set(max_bytes, guarantee);
+    pub(crate) fn set_cache(&mut self, max_bytes: usize) {
+        self.cache.set_max_bytes(max_bytes);
     }
 
     /// Adds the task's share of what its worker has read to the size of its cache.

@@ -2,38 +2,19 @@
 
 use super::{Guarantee, NodeId, NodeKind, Topic, Topology};
 
-/// When the updates that a node gets may be merged.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Merging {
-    Never,
-    /// State depends on them. After a crash the cache is flushed at other records, so what was sent before must have been aborted.
-    InTransactions,
-    Always,
-}
-
-impl Merging {
-    pub(crate) fn is_allowed(self, guarantee: Guarantee) -> bool {
-        match self {
-            Merging::Never => false,
-            Merging::InTransactions => guarantee == Guarantee::ExactlyOnceV2,
-            Merging::Always => true,
-        }
-    }
-}
-
 impl Topology {
     /// Updates are merged where a table's changes become a stream, are grouped or go to a topic. A node with stores gets each, since it
     /// may look the table's present row up.
-    pub(crate) fn merging(&self, id: NodeId) -> Merging {
+    ///
+    /// After a crash the cache is flushed at other records. So where state depends on the updates, what was sent before must have been
+    /// aborted: a worker that changes to transactions later may follow one that had none.
+    pub(crate) fn is_cached(&self, id: NodeId) -> bool {
         let is_table = |node| self.details(node).view.is_some();
         let leaves_table = !is_table(id)
             && self.node(id).stores.is_empty()
             && self.only_parent(id).is_some_and(|parent| is_table(parent) && self.updates(parent));
-        match leaves_table {
-            false => Merging::Never,
-            true if self.leads_to_no_state(id) => Merging::Always,
-            true => Merging::InTransactions,
-        }
+        leaves_table
+            && (self.leads_to_no_state(id) || self.initial_guarantee() == Guarantee::ExactlyOnceV2)
     }
 
     fn only_parent(&self, id: NodeId) -> Option<NodeId> {
@@ -69,19 +50,22 @@ impl Topology {
 mod tests {
     use crate::app::compile_app;
     use crate::operators::testing::spec;
-    use crate::topology::{Guarantee, NodeId};
+    use crate::topology::{Guarantee, NodeId, Topology};
 
     /// How many nodes are cached in a pipeline of these steps behind a grouping: without transactions, and with them.
     fn cached(steps: &str) -> [usize; 2] {
-        let topology = compile_app(&spec(&format!(
+        let spec = spec(&format!(
             "sources: [{{name: in, topic: in}}]
 pipelines: [{{name: p, from: in, steps: [{{name: g, groupByKey: {{}}}}, {steps}], to: {{topic: out}}}}]"
-        )))
-        .unwrap();
-        [Guarantee::AtLeastOnce, Guarantee::ExactlyOnceV2].map(|guarantee| {
-            let nodes = (0..topology.nodes().len()).map(NodeId);
-            nodes.filter(|id| topology.merging(*id).is_allowed(guarantee)).count()
-        })
+        ));
+        let count = |topology: Topology| {
+            (0..topology.nodes().len()).filter(|id| topology.is_cached(NodeId(*id))).count()
+        };
+        let topology = || compile_app(&spec).unwrap();
+        let chosen = [Guarantee::AtLeastOnce, Guarantee::ExactlyOnceV2]
+            .map(|guarantee| count(topology().with_guarantee(guarantee)));
+        assert_eq!(count(topology()), chosen[0], "it may begin without transactions");
+        chosen
     }
 
     #[test]

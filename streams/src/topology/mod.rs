@@ -28,7 +28,6 @@ mod windowing;
 
 pub(crate) use ancestors::partition_without_key;
 pub use builder::{GraphBuilder, TopologyError, check_name};
-pub(crate) use cached::Merging;
 pub use details::TimestampExtractor;
 pub(crate) use details::{ChoosePartitions, NodeDetails, OwnPartitioner, Partitioner};
 pub(crate) use global::GlobalTable;

@@ -1,6 +1,6 @@
 //! How a topology is run: its processing guarantee, how long its tasks wait for input, and its error handlers.
 
-use super::{GroupProtocol, Subtopology, Topic, Topology};
+use super::{GroupProtocol, NodeKind, Subtopology, Topic, Topology};
 use std::fmt;
 
 /// Kafka's defaults of `commit.interval.ms`. Readers see the results of a transaction only when it is committed.
@@ -100,14 +100,22 @@ impl Topology {
     /// The guarantee that a worker begins with. Where none was chosen, it changes to transactions before it opens a task if the app has
     /// state, and when a processor sets a timer that needs them.
     pub fn initial_guarantee(&self) -> Guarantee {
-        let needs_transactions = || {
-            !self.globals.readers.is_empty() || self.subtopologies.iter().any(needs_transactions)
-        };
+        let of_part = |part| needs_transactions(part) || self.has_own_repartitioner(part);
+        let needs_transactions =
+            || !self.globals.readers.is_empty() || self.subtopologies.iter().any(of_part);
         match self.settings.guarantee {
             Some(chosen) => chosen,
             None if needs_transactions() => Guarantee::ExactlyOnceV2,
             None => Guarantee::AtLeastOnce,
         }
+    }
+
+    /// Whether a partitioner of the user's chooses the partitions of one of its repartition topics.
+    pub(crate) fn has_own_repartitioner(&self, part: &Subtopology) -> bool {
+        part.nodes.iter().any(|id| {
+            self.details(*id).own_partitioner.is_some()
+                && matches!(&self.node(*id).kind, NodeKind::Sink(sink) if matches!(sink.topic, Topic::Repartition(_)))
+        })
     }
 
     /// The commit interval that suits [`Topology::initial_guarantee`].

@@ -58,11 +58,11 @@ fn it_is_flushed_when_its_keys_or_the_input_that_they_refer_to_fill_it() {
 fn what_it_holds_is_released_when_it_is_turned_off() {
     let mut cache = Cache { max_bytes: 1 << 20, ..Cache::default() };
     put(&mut cache, 0, "a".into(), 1);
-    cache.set(0, Guarantee::ExactlyOnceV2);
-    assert!(cache.takes(Merging::InTransactions));
+    cache.set_max_bytes(0);
+    assert!(cache.takes_changes());
     put(&mut cache, 0, "a".into(), 2);
     assert_eq!(released(&mut cache), [1, 2]);
-    assert!(!cache.takes(Merging::Always));
+    assert!(!cache.takes_changes());
 }
 
 #[test]

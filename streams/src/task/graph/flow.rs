@@ -121,7 +121,9 @@ impl Graph {
     ) -> Result<(), StoreError> {
         let child = self.units.get(unit).and_then(|this| this.children.get(position));
         let Some(&child) = child.filter(|_| !effects.room.is_exceeded()) else { return Ok(()) };
-        if self.units.get(child).is_some_and(|child| effects.cache.takes(child.merging)) {
+        if self.units.get(child).is_some_and(|child| child.is_cached)
+            && effects.cache.takes_changes()
+        {
             effects.cache.put(child, next, effects.input, effects.json);
             return Ok(());
         }
