@@ -108,7 +108,7 @@ impl Committer {
     ) -> Result<(), End> {
         let failures = tokio::select! {
             biased;
-            // What is acknowledged counts, also when tokio would have this task yield first.
+            // A run that is wholly acknowledged counts, also when tokio would have this task yield first.
             failures = tokio::task::unconstrained(run.failures) => failures,
             () = abandoned.cancelled() => vec![(0, ProduceError::Closed)],
         };

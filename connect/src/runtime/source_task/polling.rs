@@ -135,10 +135,10 @@ impl Polling {
                 let prepared = match poll_immediate(&mut preparing).await {
                     Some(Ok(prepared)) => prepared,
                     // The records before this one do not wait for it, and are written also if it fails.
-                    Some(Err(error)) => return writer.hand_over().await.and(Err(error)),
+                    Some(Err(error)) => return Box::pin(writer.hand_over()).await.and(Err(error)),
                     None => {
                         let preparing = async { Ok(preparing.await) };
-                        tokio::try_join!(writer.hand_over(), preparing)?.1?
+                        tokio::try_join!(Box::pin(writer.hand_over()), preparing)?.1?
                     }
                 };
                 writer.write(index, prepared).await?;

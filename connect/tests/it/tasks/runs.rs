@@ -5,7 +5,7 @@ use client::NewTopic;
 use serde_json::{Value, json};
 
 use super::{numbers, values};
-use crate::support::append;
+use crate::support::{append, eventually};
 
 /// More than a run has.
 const GOOD: usize = 300;
@@ -42,4 +42,24 @@ async fn offsets_are_committed_up_to_a_record_that_cannot_be_transformed() {
         "transforms.number.spec": "int64",
     });
     assert_commits_up_to("no number", config).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_run_goes_on_behind_a_refused_record_that_is_tolerated() {
+    let mut platform = super::start(&[]).await;
+    let topic = NewTopic::new("t").with_partitions(1).with_config("max.message.bytes", "2000");
+    platform.client().admin().create_topics(vec![topic]).await.unwrap();
+    let (before, after) = (numbers(0..GOOD).join("\n"), numbers(GOOD..2 * GOOD).join("\n"));
+    let text = format!("{before}\n{}\n{after}\n", "long".repeat(1000));
+    append(&platform.file("in.txt"), &text);
+    let config = json!({"connector.class": "FileStreamSource", "file": "in.txt", "topic": "t", "errors.tolerance": "all"});
+    platform.create("a", config).await;
+    eventually("the whole file is committed", || async {
+        let offsets = platform.get("/connectors/a/offsets").await.1;
+        let is_done = offsets["offsets"][0]["offset"]["position"] == text.len();
+        if is_done { Ok(()) } else { Err(offsets.to_string()) }
+    })
+    .await;
+    assert_eq!(values(&platform, "t", ReadCommitted).await, numbers(0..2 * GOOD));
+    platform.stop_worker().await;
 }
