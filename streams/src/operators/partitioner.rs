@@ -38,6 +38,8 @@ impl<K: Datum, V: Datum> KStream<K, V> {
 
     /// [`KStream::repartition`] with partitions chosen as in [`KStream::to_partitioned`]. Later steps take the result to be partitioned
     /// by key, and what is joined with it must be partitioned in the same way.
+    ///
+    /// The app uses transactions unless it chooses `at_least_once`, under which later steps may get a record twice after a crash.
     pub fn repartition_by(
         &self,
         name: &str,

@@ -5,25 +5,33 @@
 
 use std::time::{Duration, Instant};
 
-/// A flush may take so long.
+/// The flushes of one transaction may take so long.
 const LONGEST_FLUSH: Duration = Duration::from_secs(2);
 /// After so long without a slow flush the cache is doubled.
 const RECOVERY: Duration = Duration::from_secs(60);
+/// They leave 2 kB of a cache of 2 GiB.
+const MAX_HALVINGS: u32 = 20;
 
 #[derive(Debug, Default)]
 pub(super) struct CacheLimit {
     halvings: u32,
     changed: Option<Instant>,
+    /// The last commit, and how long the flushes since then have taken that have not halved the cache yet.
+    flushing: Option<(Instant, Duration)>,
 }
 
 impl CacheLimit {
-    /// A slow flush halves the cache until one would have been quick.
-    pub(super) fn note_flush(&mut self, took: Duration, now: Instant) {
-        if took > LONGEST_FLUSH {
-            let too_long = took.as_millis() / LONGEST_FLUSH.as_millis();
-            self.halvings = (self.halvings + too_long.ilog2() + 1).min(usize::BITS - 1);
-            self.changed = Some(now);
+    /// Slow flushes halve the cache until they would have been quick.
+    pub(super) fn note_flush(&mut self, took: Duration, last_commit: Instant, now: Instant) {
+        let earlier = self.flushing.take().filter(|(commit, _)| *commit == last_commit);
+        let took = took + earlier.map_or(Duration::ZERO, |(_, earlier)| earlier);
+        if took <= LONGEST_FLUSH {
+            self.flushing = Some((last_commit, took));
+            return;
         }
+        let too_long = took.as_millis() / LONGEST_FLUSH.as_millis();
+        self.halvings = (self.halvings + too_long.ilog2() + 1).min(MAX_HALVINGS);
+        self.changed = Some(now);
     }
 
     pub(super) fn bytes(&mut self, configured: usize, now: Instant) -> usize {
@@ -41,9 +49,10 @@ mod tests {
     #[test]
     fn the_cache_shrinks_after_a_slow_flush_and_grows_again() {
         let (mut limit, now) = (CacheLimit::default(), Instant::now());
-        limit.note_flush(LONGEST_FLUSH, now);
+        limit.note_flush(LONGEST_FLUSH, now + RECOVERY, now);
+        limit.note_flush(LONGEST_FLUSH, now, now);
         assert_eq!(limit.bytes(800, now), 800);
-        limit.note_flush(5 * LONGEST_FLUSH, now);
+        limit.note_flush(3 * LONGEST_FLUSH, now, now);
         let sizes = [0, 0, 1, 2, 3, 4].map(|minutes| limit.bytes(800, now + minutes * RECOVERY));
         assert_eq!(sizes, [100, 100, 200, 400, 800, 800]);
     }

@@ -117,7 +117,8 @@ impl StreamThread {
         let began = Instant::now();
         let flushed = flush(session);
         if session.sender.guarantee() == Guarantee::ExactlyOnceV2 {
-            self.carried.lock().cache_limit.note_flush(began.elapsed(), Instant::now());
+            let now = Instant::now();
+            self.carried.lock().cache_limit.note_flush(now - began, session.last_commit, now);
         }
         flushed
     }
