@@ -45,7 +45,7 @@ impl StreamThread {
                     }
                     Pause::Commit => self.commit(session)?,
                     Pause::Transactions => {
-                        self.change_to_transactions(session, "a processor has set a timer")?
+                        self.change_to_transactions(session, "a processor has set a timer")?;
                     }
                 }
             }

@@ -165,7 +165,12 @@ impl StreamThread {
             unreadable: None,
         };
         let outcome = self.poll_loop(&mut session);
+        session.attempt.cancel();
         self.carried.lock().new_topics.stopped(Instant::now());
+        if !session.consumer.is_member() {
+            // Others may have had its partitions already.
+            self.carried.lock().new_topics.keep(&[]);
+        }
         if outcome.is_err() {
             self.raise_timeout(&session.sender);
         }
