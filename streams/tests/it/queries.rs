@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use streams::query::{Answer, Query, QueryError, QueryListener};
 use streams::{
-    Datum, SessionWindows, StreamsBuilder, TimeWindows, Topology, Window, Windowed, Worker,
-    WorkerConfig, WorkerHandle, WorkerState,
+    Datum, Guarantee, SessionWindows, StreamsBuilder, TimeWindows, Topology, Window, Windowed,
+    Worker, WorkerConfig, WorkerHandle, WorkerState,
 };
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -223,7 +223,10 @@ async fn the_app_of_the_manual_gives_its_answer() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_query_is_refused_until_the_task_runs_and_sees_only_what_is_committed() {
     let cluster = Cluster::start().await;
-    let topology = word_count_with(|topology| topology.with_queryable_store("counts").unwrap());
+    // An app with state that chooses no guarantee commits every 100 ms.
+    let topology = word_count_with(|topology| {
+        topology.with_guarantee(Guarantee::AtLeastOnce).with_queryable_store("counts").unwrap()
+    });
     let (worker, _dir) = worker(&cluster, &topology).await;
     let query = || Query::key("tea".to_owned());
     let early = worker.query::<String, i64>("counts", query()).await;
