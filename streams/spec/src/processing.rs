@@ -45,8 +45,8 @@ pub struct Processing {
     #[schemars(range(min = 1024))]
     pub max_result_bytes: Option<i64>,
     /// Kafka Streams' `statestore.cache.max.bytes`: the size of a worker's cache that merges updates. Of a table's changes on their way to
-    /// your topics only the latest of each key is written, at the next commit or when the cache is full. Default: 0, which writes each
-    /// change at once.
+    /// your topics, and with `exactly_once_v2` also to further state, only the latest of each key goes on: at the next commit, or when the
+    /// cache is full. Default: 0, which passes each change on at once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0))]
     pub cache_max_bytes: Option<i64>,
