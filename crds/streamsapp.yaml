@@ -827,7 +827,7 @@ spec:
                 description: How records are processed.
                 properties:
                   cacheMaxBytes:
-                    description: "Kafka Streams' `statestore.cache.max.bytes`: the size of a worker's cache that merges updates. Of a table's changes on their way to your topics only the latest of each key is written, at the next commit or when the cache is full. Default: 0, which writes each change at once."
+                    description: "Kafka Streams' `statestore.cache.max.bytes`: the size of a worker's cache that merges updates. Of a table's changes on their way to your topics, and with `exactly_once_v2` also to further state, only the latest of each key goes on: at the next commit, or when the cache is full. Default: 0, which passes each change on at once."
                     format: int64
                     minimum: 0
                     type: integer
