@@ -11,7 +11,7 @@ use crate::TopicName;
 #[non_exhaustive]
 pub struct Processing {
     /// Kafka Streams' `commit.interval.ms`: how often offsets are committed and results are written, in
-    /// milliseconds. Default: 30000, and 100 with transactions.
+    /// milliseconds. Default: 30000, and 100 with transactions. A worker that changes to transactions by itself commits at least every 100 ms.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 3_600_000))]
     pub commit_interval_ms: Option<i32>,

@@ -5,7 +5,7 @@
 
 use std::time::{Duration, Instant};
 
-/// The flushes of one transaction may take so long.
+/// A flush may take so long, and so may all together that delay one commit.
 const LONGEST_FLUSH: Duration = Duration::from_secs(2);
 /// After so long without a slow flush the cache is doubled.
 const RECOVERY: Duration = Duration::from_secs(60);
@@ -16,17 +16,17 @@ const MAX_HALVINGS: u32 = 20;
 pub(super) struct CacheLimit {
     halvings: u32,
     changed: Option<Instant>,
-    /// The last commit, and how long the flushes since then have taken that have not halved the cache yet.
+    /// When a commit was due, and how long the flushes that delay it have taken since the last halving.
     flushing: Option<(Instant, Duration)>,
 }
 
 impl CacheLimit {
-    /// Slow flushes halve the cache until they would have been quick.
-    pub(super) fn note_flush(&mut self, took: Duration, last_commit: Instant, now: Instant) {
-        let earlier = self.flushing.take().filter(|(commit, _)| *commit == last_commit);
+    /// Slow flushes halve the cache until they would have been quick. `due` is the time of the next commit.
+    pub(super) fn note_flush(&mut self, took: Duration, due: Instant, now: Instant) {
+        let earlier = self.flushing.take().filter(|(delayed, _)| *delayed == due);
         let took = took + earlier.map_or(Duration::ZERO, |(_, earlier)| earlier);
         if took <= LONGEST_FLUSH {
-            self.flushing = Some((last_commit, took));
+            self.flushing = (now >= due).then_some((due, took));
             return;
         }
         let too_long = took.as_millis() / LONGEST_FLUSH.as_millis();
@@ -49,7 +49,7 @@ mod tests {
     #[test]
     fn the_cache_shrinks_after_a_slow_flush_and_grows_again() {
         let (mut limit, now) = (CacheLimit::default(), Instant::now());
-        limit.note_flush(LONGEST_FLUSH, now + RECOVERY, now);
+        (0..5).for_each(|_| limit.note_flush(LONGEST_FLUSH, now + RECOVERY, now));
         limit.note_flush(LONGEST_FLUSH, now, now);
         assert_eq!(limit.bytes(800, now), 800);
         limit.note_flush(3 * LONGEST_FLUSH, now, now);

@@ -43,7 +43,13 @@ impl StreamThread {
             return session.unless_lost(ended);
         }
         if session.guarantee_checked.elapsed() >= CHECK_INTERVAL && session.consumer.is_member() {
-            self.try_transactions(session)?;
+            match self.try_transactions(session) {
+                Ok(_) => {}
+                Err(SessionError::Client(error)) => {
+                    tracing::debug!(%error, "the group is described at the next check");
+                }
+                Err(error) => return Err(error),
+            }
         }
         Ok(())
     }

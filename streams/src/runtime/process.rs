@@ -118,7 +118,8 @@ impl StreamThread {
         let flushed = flush(session);
         if session.sender.guarantee() == Guarantee::ExactlyOnceV2 {
             let now = Instant::now();
-            self.carried.lock().cache_limit.note_flush(now - began, session.last_commit, now);
+            let due = session.last_commit + self.commit_interval(Guarantee::ExactlyOnceV2);
+            self.carried.lock().cache_limit.note_flush(now - began, due, now);
         }
         flushed
     }

@@ -111,12 +111,12 @@ impl StreamThread {
         self.carried.lock().new_topics.resumed(Instant::now());
         let mut wanted = self.tasks_of(session, assigned)?;
         self.close_tasks(session, |id, inputs| wanted.get(&id).is_none_or(|now| now != inputs))?;
+        self.carried.lock().new_topics.keep(assigned);
         session.sender.keep_refusals_of(assigned);
         if session.tasks.is_empty() {
             self.renew_sender(session)?;
         }
         self.choose_guarantee(session)?;
-        self.carried.lock().new_topics.keep(assigned);
         let standby =
             session.consumer.standby_tasks().into_iter().filter_map(group_topology::task_id);
         let standby = standby.filter(|id| !wanted.contains_key(id)).collect();
