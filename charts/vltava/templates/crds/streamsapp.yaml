@@ -835,7 +835,7 @@ spec:
                     minimum: 0
                     type: integer
                   commitIntervalMs:
-                    description: "Kafka Streams' `commit.interval.ms`: how often offsets are committed and results are written, in milliseconds. Default: 30000, and 100 with transactions."
+                    description: "Kafka Streams' `commit.interval.ms`: how often offsets are committed and results are written, in milliseconds. Default: 30000, and 100 with transactions. A worker that changes to transactions by itself commits at least every 100 ms."
                     format: int32
                     maximum: 3600000
                     minimum: 1
