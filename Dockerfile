@@ -13,8 +13,7 @@ FROM ${BUILD_IMAGE} AS compiled
 WORKDIR /src
 COPY . .
 RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/src/target \
-    cargo rustc --locked --release --package vltava --bin vltava --features full -- -Clink-arg=-Wl,-z,pack-relative-relocs \
-    && strip --strip-debug -o /vltava target/release/vltava
+    cargo build --locked --release --package vltava --features full && strip --strip-debug -o /vltava target/release/vltava
 
 FROM scratch AS prebuilt
 COPY vltava /vltava
