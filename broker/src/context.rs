@@ -1,6 +1,5 @@
 //! What every handler may use.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 
 use protocol::Str;
@@ -19,6 +18,7 @@ use crate::metrics::Metrics;
 use crate::partition::Partitions;
 use crate::peers::Peers;
 use crate::producer_ids::ProducerIds;
+use crate::session::Identity;
 use crate::transactions::TransactionCoordinator;
 
 /// A broker's parts. Handlers share it; each part locks for itself, and none is held while another is taken.
@@ -69,7 +69,7 @@ impl Broker {
 /// One request, apart from its message.
 #[derive(Debug, Clone)]
 pub(crate) struct RequestContext {
-    pub(crate) peer: SocketAddr,
+    pub(crate) identity: Arc<Identity>,
     pub(crate) client_id: Option<Str>,
     pub(crate) correlation_id: i32,
     pub(crate) api_version: i16,

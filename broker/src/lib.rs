@@ -60,6 +60,7 @@ mod peers;
 mod producer_ids;
 mod replication;
 mod safety;
+mod session;
 mod start;
 mod throttle;
 mod traffic;

@@ -19,6 +19,8 @@ use tokio_util::task::TaskTracker;
 
 use crate::connection::{self, CloseReason, Limits, Service};
 use crate::metrics::Metrics;
+use crate::session::{Identity, Session};
+use transport::SecurityProtocol;
 
 use addresses::Addresses;
 use limits::{Admission, Caller, Connections};
@@ -154,7 +156,8 @@ async fn run<S: Service>(
     if let Err(error) = stream.set_nodelay(true) {
         return CloseReason::Io(error);
     }
-    connection::serve(stream, peer, service, limits, shutdown).await
+    let identity = Identity::anonymous("PLAINTEXT".into(), SecurityProtocol::Plaintext, peer);
+    connection::serve(stream, Session::new(identity), service, limits, shutdown).await
 }
 
 /// Clients come and go; only what a person may want to look into is above debug level.

@@ -1,17 +1,21 @@
 //! `Cluster`: brokers and what they keep.
+//!
+//! [`resource`] is the kind. [`Cluster`] and [`ClusterSpec`] of this module itself are those of release 0.1.
 
-use std::collections::BTreeMap;
+mod kind;
+mod released;
+pub mod resource;
+pub mod security;
 
-use kube::{CustomResource, KubeSchema};
+use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
+pub use self::released::{Cluster, ClusterSpec};
 use crate::common::{Resources, Storage, one};
 use crate::condition::Condition;
-use crate::config;
-use crate::rules::{fixed_storage_class, workload_name};
 
 /// Broker keys that the operator sets itself, so that no spec may.
 pub const OPERATOR_KEYS: &[&str] = &[
@@ -29,98 +33,6 @@ pub const OPERATOR_KEYS: &[&str] = &[
     "node.id",
     "process.roles",
 ];
-
-/// What the cluster should be.
-#[derive(
-    Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, CustomResource, KubeSchema,
-)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[kube(
-    group = "vltava.dev",
-    version = "v1alpha1",
-    kind = "Cluster",
-    namespaced,
-    status = "ClusterStatus",
-    derive = "PartialEq",
-    shortname = "vcl",
-    category = "vltava",
-    doc = "A Kafka-compatible cluster: brokers with their volumes, configuration and addresses. Deleting it stops the brokers and keeps their volumes; a Cluster of the same name takes them up again. A new value of the annotation `vltava.dev/restart` restarts the brokers, one at a time, when they say that it is safe: `kubectl annotate clusters.vltava.dev demo --overwrite vltava.dev/restart=\"$(date)\"`. So does `kubectl rollout restart` of their StatefulSets, while the operator runs. The annotation `vltava.dev/keep-features` leaves the levels of features as they are after an upgrade, so that the older image can be started again.",
-    scale(
-        spec_replicas_path = ".spec.brokers.replicas",
-        status_replicas_path = ".status.replicas",
-        label_selector_path = ".status.selector"
-    ),
-    printcolumn(
-        name = "Ready",
-        type_ = "string",
-        json_path = ".status.conditions[?(@.type==\"Ready\")].status",
-        description = "Whether every broker serves as the spec asks."
-    ),
-    printcolumn(
-        name = "Status",
-        type_ = "string",
-        json_path = ".status.conditions[?(@.type==\"Ready\")].reason",
-        description = "Why, in a word."
-    ),
-    printcolumn(
-        name = "Brokers",
-        type_ = "integer",
-        json_path = ".spec.brokers.replicas",
-        description = "Brokers that the spec asks for."
-    ),
-    printcolumn(
-        name = "Up",
-        type_ = "integer",
-        json_path = ".status.readyReplicas",
-        description = "Brokers that are ready."
-    ),
-    printcolumn(
-        name = "Bootstrap",
-        type_ = "string",
-        json_path = ".status.bootstrap",
-        description = "Address for clients."
-    ),
-    printcolumn(
-        name = "Age",
-        type_ = "date",
-        json_path = ".metadata.creationTimestamp",
-        description = "Since the object was created."
-    ),
-    printcolumn(
-        name = "Message",
-        type_ = "string",
-        json_path = ".status.conditions[?(@.type==\"Ready\")].message",
-        description = "Why, for people."
-    )
-)]
-#[kube(validation = workload_name("Cluster"))]
-#[kube(validation = fixed_storage_class("brokers.storage"))]
-#[kube(validation = Rule::new("size(self.metadata.name) <= 40").message("the name of a Cluster has at most 40 characters: the names of its pods and volumes grow from it"))]
-pub struct ClusterSpec {
-    /// The brokers.
-    #[serde(default)]
-    pub brokers: Brokers,
-    /// Broker configuration, by Kafka's keys, such as `auto.create.topics.enable` or `log.retention.hours`.
-    /// Addresses, ids, racks and folders are the operator's and may not be set here. From three brokers on, unless
-    /// `default.replication.factor` is set, it is 3, and so is that of the offsets topic, with
-    /// `min.insync.replicas` 2. A change restarts the brokers, one at a time, when they say that it is safe.
-    #[serde(
-        default,
-        skip_serializing_if = "BTreeMap::is_empty",
-        deserialize_with = "config::deserialize"
-    )]
-    #[schemars(schema_with = "config_schema")]
-    pub config: BTreeMap<String, String>,
-    /// How partitions move between the brokers, whatever they move for.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub rebalance: Option<ClusterRebalance>,
-    /// Container image of the brokers. Default: the image that the operator was installed with when the
-    /// brokers were created; an upgrade of the operator does not change it and so restarts nothing. An image that
-    /// was written here and is taken away again gives way to the one that the operator is installed with by then.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 512))]
-    pub image: Option<String>,
-}
 
 /// The brokers of a cluster, all alike.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
@@ -315,9 +227,4 @@ pub struct BrokerStatus {
     /// What it waits for, if it is not ready.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waiting_for: Option<String>,
-}
-
-fn config_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
-    let message = "config may not set ids, racks, listeners, log.dirs, process.roles or controller.quorum keys: the operator sets them";
-    config::schema_without(OPERATOR_KEYS, message)
 }

@@ -28,6 +28,7 @@ pub mod condition;
 pub mod config;
 pub mod connect;
 pub mod connector;
+pub mod pod;
 pub mod rebalance;
 pub mod render;
 mod rules;
@@ -66,10 +67,10 @@ pub const CATEGORY: &str = "vltava";
 #[must_use]
 pub fn all() -> Vec<CustomResourceDefinition> {
     vec![
-        schema::canonical(Cluster::crd(), "Waiting for the operator"),
+        schema::canonical(cluster::resource::Cluster::crd(), "Waiting for the operator"),
         schema::canonical(Topic::crd(), "Waiting for the operator"),
         schema::canonical(User::crd(), "Users are stored but not yet acted upon"),
-        schema::canonical(Connect::crd(), "Waiting for the operator"),
+        schema::canonical(connect::resource::Connect::crd(), "Waiting for the operator"),
         schema::canonical(connector::resource::Connector::crd(), "Waiting for the operator"),
         schema::canonical(streams_app::resource::StreamsApp::crd(), "Waiting for the operator"),
         schema::canonical(Rebalance::crd(), "Waiting for the operator"),

@@ -52,7 +52,7 @@ impl Context {
         metrics: Arc<Metrics>,
         topics: Store<DeserializeGuard<Topic>>,
     ) -> Result<Self, reqwest::Error> {
-        let http = reqwest::Client::builder().timeout(HTTP_TIMEOUT).no_proxy().build()?;
+        let http = transport::http::plain().timeout(HTTP_TIMEOUT).no_proxy().build()?;
         let reporter = Reporter {
             controller: "vltava-operator".into(),
             instance: Some(config.identity.clone()),

@@ -1,6 +1,7 @@
 //! What an object refers to: always by name, in its own namespace.
 
-use crds::{Cluster, Condition, Reason};
+use crds::cluster::resource::Cluster;
+use crds::{Condition, Reason};
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::{Resource, ResourceExt as _};
 

@@ -3,9 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crds::cluster::resource::Cluster;
+use crds::connect::resource::Connect;
 use crds::connector::resource::Connector;
 use crds::streams_app::resource::StreamsApp;
-use crds::{Cluster, Connect, Rebalance, SchemaRegistry, Topic, User};
+use crds::{Rebalance, SchemaRegistry, Topic, User};
 use futures_util::future::{BoxFuture, join_all};
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::Client;

@@ -3,9 +3,11 @@
 //! An object that does not read as its kind, as after a downgrade, must not end a watch: nothing of its kind would be seen any more, in any
 //! namespace. So every watch takes objects as [`Guarded`]. The controller of the kind says in the log and in the status what is wrong.
 
+use crds::Topic;
+use crds::cluster::resource::Cluster;
+use crds::connect::resource::Connect;
 use crds::connector::resource::Connector;
 use crds::streams_app::resource::StreamsApp;
-use crds::{Cluster, Connect, Topic};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Service};
 use kube::core::{DeserializeGuard, NamespaceResourceScope};

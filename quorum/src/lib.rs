@@ -38,6 +38,7 @@ pub mod places;
 pub mod raft;
 pub mod record;
 pub mod safety;
+mod table;
 mod uuid_text;
 
 pub use controller::{Command, Controller, Decision};

@@ -36,7 +36,7 @@ pub(crate) fn handle(
         return (version, ApiVersionsResponse { error_code, ..Default::default() });
     }
     tracing::debug!(
-        peer = %ctx.peer, client_id = ctx.client_id.as_deref().unwrap_or_default(),
+        peer = %ctx.identity.peer, client_id = ctx.client_id.as_deref().unwrap_or_default(),
         software = %request.client_software_name, version = %request.client_software_version,
         "a client asks for the versions"
     );

@@ -23,7 +23,7 @@ pub(crate) async fn handle(
         version,
         fresh_member_id: Str::from(Uuid::from_random(fastrand::u128(..)).to_string()),
         client_id: Str::copy(ctx.client_id.as_deref().unwrap_or_default()),
-        client_host: Str::from(format!("/{}", ctx.peer.ip())),
+        client_host: Str::from(format!("/{}", ctx.identity.peer.ip())),
     };
     broker.groups.consumer_heartbeat(beat).await
 }

@@ -18,10 +18,10 @@ pub(crate) async fn handle(
     if !broker.quorum.leads() {
         return failed(ErrorCode::NOT_CONTROLLER);
     }
-    match dispatch::answer_forwarded(broker, ctx.peer, request.request_data).await {
+    match dispatch::answer_forwarded(broker, &ctx.identity, request.request_data).await {
         Ok(response_data) => EnvelopeResponse { response_data: Some(response_data), error_code: 0 },
         Err(reason) => {
-            tracing::warn!(peer = %ctx.peer, "a forwarded request is refused: {reason}");
+            tracing::warn!(peer = %ctx.identity.peer, "a forwarded request is refused: {reason}");
             failed(ErrorCode::INVALID_REQUEST)
         }
     }

@@ -45,7 +45,7 @@ fn join(request: &JoinGroupRequest, ctx: &RequestContext, version: i16) -> Join 
         require_known_member_id: version >= REQUIRES_MEMBER_ID_FROM,
         can_skip_assignment: version >= SKIPS_ASSIGNMENT_FROM,
         client_id: Str::copy(client_id),
-        client_host: Str::from(format!("/{}", ctx.peer.ip())),
+        client_host: Str::from(format!("/{}", ctx.identity.peer.ip())),
         rebalance_timeout_ms: match version {
             0 => request.session_timeout_ms,
             _ => request.rebalance_timeout_ms,

@@ -23,7 +23,7 @@ pub(crate) async fn handle(
         |code: ErrorCode| QuorumMessageResponse { error_code: code.0, ..Default::default() };
     if request.cluster_id != broker.cluster_id {
         tracing::warn!(
-            peer = %ctx.peer, node = request.node_id, cluster = %request.cluster_id,
+            peer = %ctx.identity.peer, node = request.node_id, cluster = %request.cluster_id,
             "refused a quorum message of another cluster"
         );
         return failed(ErrorCode::INCONSISTENT_CLUSTER_ID);
@@ -31,7 +31,7 @@ pub(crate) async fn handle(
     let message = match Request::from_bytes(&request.message) {
         Ok(message) => message,
         Err(error) => {
-            tracing::warn!(peer = %ctx.peer, %error, "a quorum message cannot be read");
+            tracing::warn!(peer = %ctx.identity.peer, %error, "a quorum message cannot be read");
             return failed(ErrorCode::INVALID_REQUEST);
         }
     };

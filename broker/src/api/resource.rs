@@ -28,8 +28,8 @@ pub(super) fn parse(resource_type: i8, name: &Str) -> Result<ConfigResource, Res
         GROUP => Ok(ConfigResource::Group(name.to_string())),
         BROKER if name.is_empty() => Ok(ConfigResource::Broker(None)),
         BROKER => match name.parse() {
-            Ok(id) => Ok(ConfigResource::Broker(Some(id))),
-            Err(_) => Err(ResourceError::BrokerName(name.to_string())),
+            Ok(id @ 0..) => Ok(ConfigResource::Broker(Some(id))),
+            _ => Err(ResourceError::BrokerName(name.to_string())),
         },
         other => Err(ResourceError::Type(other)),
     }

@@ -38,7 +38,7 @@ pub(crate) async fn handle(
     let beat = StreamsHeartbeat {
         request,
         client_id: Str::copy(ctx.client_id.as_deref().unwrap_or_default()),
-        client_host: Str::from(format!("/{}", ctx.peer.ip())),
+        client_host: Str::from(format!("/{}", ctx.identity.peer.ip())),
     };
     let StreamsAnswer { mut response, missing_topics } =
         broker.groups.streams_heartbeat(&beat).await;

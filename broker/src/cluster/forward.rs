@@ -31,14 +31,14 @@ pub(crate) async fn forward(
         let leader = broker.quorum.leader().node_id;
         let late = Instant::now() >= deadline;
         if late || leader == Some(broker.config.node_id) {
-            return dispatch::answer_frame_here(broker, ctx.peer, frame).await;
+            return dispatch::answer_frame_here(broker, &ctx.identity, frame).await;
         }
         if let Some(node) = leader {
             match ask(broker, ctx, node, frame.clone(), deadline).await {
                 Asked::Answered(segments) => return Ok(segments),
                 // It would be refused again and again. Here it is refused for its own reason.
                 Asked::Refused => {
-                    return dispatch::answer_frame_here(broker, ctx.peer, frame).await;
+                    return dispatch::answer_frame_here(broker, &ctx.identity, frame).await;
                 }
                 Asked::Elsewhere => {}
             }
@@ -63,7 +63,7 @@ async fn ask(
     request_data: Bytes,
     deadline: Instant,
 ) -> Asked {
-    let address = match ctx.peer.ip() {
+    let address = match ctx.identity.peer.ip() {
         std::net::IpAddr::V4(ip) => Bytes::copy_from_slice(&ip.octets()),
         std::net::IpAddr::V6(ip) => Bytes::copy_from_slice(&ip.octets()),
     };

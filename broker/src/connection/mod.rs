@@ -30,7 +30,6 @@ mod reply;
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
@@ -39,6 +38,8 @@ use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, MissedTickBehavior};
 use tokio_util::sync::CancellationToken;
+
+use crate::session::Session;
 
 pub(crate) use frames::Frames;
 use output::Output;
@@ -69,7 +70,7 @@ pub(crate) struct Limits {
 /// Serves a connection until it ends; the reason is for the log.
 pub(crate) async fn serve<S: Service>(
     mut stream: TcpStream,
-    peer: SocketAddr,
+    mut session: Session,
     service: &Arc<S>,
     limits: Limits,
     shutdown: &CancellationToken,
@@ -91,7 +92,7 @@ pub(crate) async fn serve<S: Service>(
         let handled = if stopping {
             Ok(())
         } else {
-            handle_frames(&mut frames, &mut pending, service, peer).await
+            handle_frames(&mut frames, &mut pending, service, &mut session).await
         };
         if let Err(reason) = handled {
             // What was answered before the bad frame still belongs to the client.
@@ -165,11 +166,11 @@ async fn handle_frames<S: Service>(
     frames: &mut Frames,
     pending: &mut VecDeque<Pending>,
     service: &Arc<S>,
-    peer: SocketAddr,
+    session: &mut Session,
 ) -> Result<(), CloseReason> {
     while !is_blocked(pending) {
         let Some(frame) = frames.next()? else { break };
-        match service.call(peer, frame) {
+        match service.call(session, frame) {
             Reply::Now(segments) => pending.push_back(Pending::Ready(segments)),
             Reply::Nothing => {}
             Reply::Later(future) => pending.push_back(Pending::Waiting(future)),

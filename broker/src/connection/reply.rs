@@ -1,7 +1,7 @@
 //! What a service says to a frame.
 
 use std::future::Future;
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 use std::pin::Pin;
 use std::sync::Arc;
 
@@ -9,6 +9,7 @@ use bytes::Bytes;
 use protocol::{DecodeError, EncodeError, Segment};
 
 use crate::listener::ConnectionLimits;
+use crate::session::Session;
 
 /// The encoded response, or why the connection must end instead.
 pub(crate) type ReplyFuture =
@@ -17,7 +18,7 @@ pub(crate) type ReplyFuture =
 /// What handles the frames of connections.
 pub(crate) trait Service: Send + Sync + 'static {
     /// Handles one request frame (without its length). Must not block.
-    fn call(self: &Arc<Self>, peer: SocketAddr, frame: Bytes) -> Reply;
+    fn call(self: &Arc<Self>, session: &mut Session, frame: Bytes) -> Reply;
 
     /// How many connections there may be as of now.
     fn connection_limits(&self) -> ConnectionLimits {

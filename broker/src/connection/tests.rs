@@ -26,7 +26,7 @@ fn framed(text: &[u8]) -> Vec<Segment> {
 }
 
 impl Service for Script {
-    fn call(self: &Arc<Self>, _peer: SocketAddr, frame: Bytes) -> Reply {
+    fn call(self: &Arc<Self>, _session: &mut Session, frame: Bytes) -> Reply {
         let waits = |frame: Bytes| -> reply::ReplyFuture {
             let gate = Arc::clone(&self.gate);
             Box::pin(async move {
@@ -58,7 +58,14 @@ async fn connect(script: Script) -> (TcpStream, tokio::task::JoinHandle<CloseRea
     let (stream, peer) = listener.accept().await.expect("accept");
     let limits = Limits { max_frame_bytes: 1024, max_idle: Duration::from_secs(600) };
     let server = tokio::spawn(async move {
-        serve(stream, peer, &Arc::new(script), limits, &CancellationToken::new()).await
+        serve(
+            stream,
+            Session::new(crate::session::Identity::this_node(peer)),
+            &Arc::new(script),
+            limits,
+            &CancellationToken::new(),
+        )
+        .await
     });
     (client, server)
 }
@@ -143,8 +150,16 @@ async fn a_stop_answers_what_waits_for_the_disk_and_cuts_long_polls_short() {
     let limits = Limits { max_frame_bytes: 1024, max_idle: Duration::from_secs(600) };
     let shutdown = CancellationToken::new();
     let stop = shutdown.clone();
-    let server =
-        tokio::spawn(async move { serve(stream, peer, &Arc::new(script), limits, &stop).await });
+    let server = tokio::spawn(async move {
+        serve(
+            stream,
+            Session::new(crate::session::Identity::this_node(peer)),
+            &Arc::new(script),
+            limits,
+            &stop,
+        )
+        .await
+    });
     send(&mut client, b"later").await;
     send(&mut client, b"now").await;
     send(&mut client, b"x waits for ever").await;

@@ -1,7 +1,6 @@
 //! [`Call`]: from a frame to a message, and back.
 
 use std::future::Future;
-use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -11,11 +10,12 @@ use protocol::{ApiKey, DecodeError, Decoder, Message, Request, Segment};
 use super::table::Api;
 use crate::connection::{CloseReason, Reply};
 use crate::context::{Broker, RequestContext};
+use crate::session::Identity;
 
 /// A request whose message has not been decoded yet.
 pub(super) struct Call<'a> {
     pub(super) broker: &'a Arc<Broker>,
-    pub(super) peer: SocketAddr,
+    pub(super) identity: &'a Arc<Identity>,
     pub(super) key: ApiKey,
     pub(super) header: RequestHeader,
     pub(super) decoder: Decoder,
@@ -25,13 +25,13 @@ impl<'a> Call<'a> {
     /// Reads a frame up to the message.
     pub(super) fn read(
         broker: &'a Arc<Broker>,
-        peer: SocketAddr,
+        identity: &'a Arc<Identity>,
         frame: Bytes,
     ) -> Result<Self, CloseReason> {
         let mut decoder = Decoder::new(frame);
         let header = frame::decode_request_header(&mut decoder)?;
         match ApiKey::try_from(header.api_key) {
-            Ok(key) => Ok(Self { broker, peer, key, header, decoder }),
+            Ok(key) => Ok(Self { broker, identity, key, header, decoder }),
             Err(_) => Err(not_served(&header)),
         }
     }
@@ -42,7 +42,7 @@ impl<'a> Call<'a> {
 
     pub(super) fn context(&self) -> RequestContext {
         RequestContext {
-            peer: self.peer,
+            identity: Arc::clone(self.identity),
             client_id: self.header.client_id.clone(),
             correlation_id: self.header.correlation_id,
             api_version: self.header.api_version,

@@ -17,6 +17,7 @@ use crate::cluster::forward;
 use crate::connection::{CloseReason, Reply, Service};
 use crate::context::Broker;
 use crate::listener::ConnectionLimits;
+use crate::session::{Identity, Session};
 
 pub(crate) use call::encode;
 pub(crate) use table::Api;
@@ -24,8 +25,8 @@ pub(crate) use table::Api;
 use call::Call;
 
 impl Service for Broker {
-    fn call(self: &Arc<Self>, peer: SocketAddr, frame: Bytes) -> Reply {
-        receive(self, peer, frame).unwrap_or_else(|reason| {
+    fn call(self: &Arc<Self>, session: &mut Session, frame: Bytes) -> Reply {
+        receive(self, session, frame).unwrap_or_else(|reason| {
             self.metrics.bad_requests.inc();
             Reply::Close(reason)
         })
@@ -46,8 +47,12 @@ impl Service for Broker {
 
 /// A frame from a connection. Clients wait until this broker has begun to serve, and what changes metadata is passed on
 /// when another node is the active controller.
-fn receive(broker: &Arc<Broker>, peer: SocketAddr, frame: Bytes) -> Result<Reply, CloseReason> {
-    let call = Call::read(broker, peer, frame.clone())?;
+fn receive(
+    broker: &Arc<Broker>,
+    session: &mut Session,
+    frame: Bytes,
+) -> Result<Reply, CloseReason> {
+    let call = Call::read(broker, session.identity(), frame.clone())?;
     broker.metrics.request(call.key);
     let api = call.api()?;
     if !broker.roles.broker && !api.is_served_by_controllers() {
@@ -67,17 +72,17 @@ fn receive(broker: &Arc<Broker>, peer: SocketAddr, frame: Bytes) -> Result<Reply
         if forwards {
             return forward::forward(&broker, &ctx, frame).await;
         }
-        answer_frame_here(&broker, peer, frame).await
+        answer_frame_here(&broker, &ctx.identity, frame).await
     })))
 }
 
 /// Answers a frame by this node's handlers, whoever is the active controller.
 pub(crate) async fn answer_frame_here(
     broker: &Arc<Broker>,
-    peer: SocketAddr,
+    identity: &Arc<Identity>,
     frame: Bytes,
 ) -> Result<Vec<Segment>, CloseReason> {
-    let call = Call::read(broker, peer, frame)?;
+    let call = Call::read(broker, identity, frame)?;
     match call.api()?.handle(call)? {
         Reply::Now(segments) => Ok(segments),
         Reply::Nothing => Ok(Vec::new()),
@@ -89,14 +94,14 @@ pub(crate) async fn answer_frame_here(
 /// Answers a request that another broker passed on; gives the response without its length.
 pub(crate) async fn answer_forwarded(
     broker: &Arc<Broker>,
-    peer: SocketAddr,
+    identity: &Arc<Identity>,
     frame: Bytes,
 ) -> Result<Bytes, CloseReason> {
-    let call = Call::read(broker, peer, frame.clone())?;
+    let call = Call::read(broker, identity, frame.clone())?;
     if !call.api()?.is_forwarded() {
         return Err(call.not_served());
     }
-    let framed = frame::join(answer_frame_here(broker, peer, frame).await?)?;
+    let framed = frame::join(answer_frame_here(broker, identity, frame).await?)?;
     Ok(framed.slice(frame::LENGTH_BYTES.min(framed.len())..))
 }
 
@@ -108,7 +113,8 @@ pub(crate) async fn answer_here<R: Request>(
 ) -> Result<R::Response, CloseReason> {
     let framed = frame::encode_request(0, None, version, request)?;
     let peer = SocketAddr::from((broker.config.listen.ip(), 0));
-    let answer = answer_frame_here(broker, peer, framed.slice(frame::LENGTH_BYTES..)).await?;
+    let identity = Arc::new(Identity::this_node(peer));
+    let answer = answer_frame_here(broker, &identity, framed.slice(frame::LENGTH_BYTES..)).await?;
     let framed = frame::join(answer)?;
     let body = framed.slice(frame::LENGTH_BYTES.min(framed.len())..);
     Ok(frame::decode_response::<R>(body, version)?.1)

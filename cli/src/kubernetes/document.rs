@@ -70,10 +70,10 @@ fn resource(kind: &str) -> Option<ApiResource> {
         ApiResource::erase::<K>(&())
     }
     let all = [
-        of::<crds::Cluster>(),
+        of::<crds::cluster::resource::Cluster>(),
         of::<crds::Topic>(),
         of::<crds::User>(),
-        of::<crds::Connect>(),
+        of::<crds::connect::resource::Connect>(),
         of::<crds::connector::resource::Connector>(),
         of::<crds::streams_app::resource::StreamsApp>(),
         of::<crds::Rebalance>(),

@@ -3,8 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use crds::cluster::resource::ClusterSpec;
+use crds::connect::resource::ConnectSpec;
 use crds::connector::resource::ConnectorSpec;
-use crds::{ClusterSpec, ConnectSpec, SchemaRegistrySpec, TopicSpec};
+use crds::{SchemaRegistrySpec, TopicSpec};
 
 use super::files::Files;
 use super::load::{absolute, load};

@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use crds::cluster::resource::ClusterSpec;
+use crds::connect::resource::ConnectSpec;
 use crds::connector::resource::ConnectorSpec;
 use crds::streams_app::resource::StreamsAppSpec;
-use crds::{ClusterSpec, ConnectSpec, SchemaRegistrySpec, TopicSpec, UserSpec};
+use crds::{SchemaRegistrySpec, TopicSpec, UserSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};

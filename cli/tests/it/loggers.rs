@@ -27,7 +27,8 @@ async fn get(url: &str) -> Value {
 }
 
 async fn put(url: &str, level: &str) -> (u16, String) {
-    let request = reqwest::Client::new().put(url).json(&json!({ "level": level }));
+    let request =
+        transport::http::plain().build().unwrap().put(url).json(&json!({ "level": level }));
     let answer = request.send().await.expect("an answer");
     (answer.status().as_u16(), answer.text().await.expect("text"))
 }

@@ -129,7 +129,7 @@ async fn plugins_and_validation_answer_without_kafka() {
     drop(gone);
     let worker = Worker::start(WorkerConfig::local(&bootstrap, ".")).await.unwrap();
     let base = format!("http://{}", worker.rest_addr());
-    let http = reqwest::Client::new();
+    let http = transport::http::plain().build().unwrap();
     let get = async |path: &str| {
         let response = http.get(format!("{base}{path}")).send().await.unwrap();
         (response.status().as_u16(), response.json::<Value>().await.unwrap())

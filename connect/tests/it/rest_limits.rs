@@ -22,7 +22,7 @@ fn error(code: u16, reason: &str) -> (u16, Value) {
 #[tokio::test(flavor = "multi_thread")]
 async fn errors_that_no_handler_sees_have_kafkas_form_too() {
     let mut platform = Platform::start().await;
-    let http = reqwest::Client::new();
+    let http = transport::http::plain().build().unwrap();
     let create = || http.post(platform.url("/connectors"));
     let body = json!({ "name": "a", "config": {} }).to_string();
     for type_ in ["text/plain", "application/x-www-form-urlencoded"] {

@@ -45,7 +45,7 @@ impl Platform {
         let _ = tracing_subscriber::fmt().with_env_filter(filter).with_test_writer().try_init();
         let dir = TempDir::new().unwrap();
         std::fs::create_dir(dir.path().join("files")).unwrap();
-        let http = reqwest::Client::new();
+        let http = transport::http::plain().build().unwrap();
         let broker = TestBroker::start(configs).await;
         Platform { dir, broker, worker: None, apart: None, flush_interval_ms: 100, http }
     }

@@ -30,7 +30,9 @@ pub(crate) async fn write_identity(
         Some(there) => api::set_data(&ctx.client, there, &identity.changes(there)).await,
         None => {
             let object = identity.config_map(&wanted.name, &wanted.namespace);
-            api::create(&ctx.client, crds::Cluster::MANAGER, &object).await.map(Some)
+            api::create(&ctx.client, crds::cluster::resource::Cluster::MANAGER, &object)
+                .await
+                .map(Some)
         }
     }
 }
@@ -41,7 +43,7 @@ pub(crate) async fn apply(
     live: &Live,
     children: Children,
 ) -> Result<Option<Refused>, ApiFailure> {
-    let manager = crds::Cluster::MANAGER;
+    let manager = crds::cluster::resource::Cluster::MANAGER;
     let client = &ctx.client;
     api::apply(client, manager, &children.account).await?;
     api::apply(client, manager, &children.config).await?;

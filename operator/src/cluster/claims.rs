@@ -1,6 +1,7 @@
 //! The claims of the brokers' volumes: each is applied whatever becomes of the others, and what the API server refuses is shown.
 
-use crds::{Cluster, Reason};
+use crds::Reason;
+use crds::cluster::resource::Cluster;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt;
 

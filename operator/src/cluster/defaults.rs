@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crds::ClusterSpec;
+use crds::cluster::resource::ClusterSpec;
 use crds::topic::CLUSTER_TOPICS;
 
 use super::plan::OwnTopic;

@@ -1,6 +1,6 @@
 //! Step one: everything that the other steps need from outside, read once.
 
-use crds::{Cluster, ClusterStatus};
+use crds::cluster::resource::{Cluster, ClusterStatus};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod};
 use k8s_openapi::jiff::{SignedDuration, Timestamp};

@@ -103,7 +103,7 @@ pub(super) async fn permit_anew(
     let alone = Identity { noted: wanted.noted.clone(), ..identity.clone() }.founded_anew_by(id);
     let wanted = Wanted { known: Known::Written(alone.clone()), ..wanted.clone() };
     if let Some(set) = build::set(&wanted, id) {
-        api::apply(&ctx.client, crds::Cluster::MANAGER, &set).await?;
+        api::apply(&ctx.client, crds::cluster::resource::Cluster::MANAGER, &set).await?;
     }
     api::set_data(&ctx.client, config_map, &alone.changes(config_map)).await.map(drop)
 }

@@ -39,7 +39,7 @@ pub(super) async fn lift(
 mod tests {
     use std::sync::Mutex;
 
-    use crds::Cluster;
+    use crds::cluster::resource::Cluster;
     use serde_json::json;
 
     use super::super::validate::validate;

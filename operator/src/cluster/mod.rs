@@ -27,7 +27,8 @@ mod validate;
 
 use std::time::Duration;
 
-use crds::{Cluster, ClusterStatus, Reason, Scaling};
+use crds::cluster::resource::{Cluster, ClusterStatus};
+use crds::{Reason, Scaling};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
@@ -102,7 +103,7 @@ async fn reconcile(seen: &Cluster, ctx: &Context) -> Result<Outcome<ClusterStatu
         access::brokers((&ctx.http, &ctx.kafka), (&wanted.name, &wanted.namespace), parts);
     limit::lift(ctx, &wanted, &live, &brokers).await?;
     let pass = step(object, ctx, &wanted, &live, &brokers).await?;
-    let mut status = status::observe(&wanted, &live);
+    let mut status = ClusterStatus::from(status::observe(&wanted, &live));
     status.scaling = (pass.scaling != Scaling::default()).then_some(pass.scaling);
     let verdict = match pass.verdict {
         Some(verdict) => verdict,

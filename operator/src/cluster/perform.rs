@@ -1,6 +1,6 @@
 //! Carries one action out. Each may be carried out again, from its beginning.
 
-use crds::Cluster;
+use crds::cluster::resource::Cluster;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use crds::cluster::OPERATOR_KEYS;
-use crds::{Cluster, LostVolume, Reason, Resources, Retention, Storage};
+use crds::cluster::resource::Cluster;
+use crds::{LostVolume, Reason, Resources, Retention, Storage};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Resource as _, ResourceExt as _};
 

@@ -15,7 +15,7 @@ pub(crate) async fn apply(
     live: &Live,
     children: Children,
 ) -> Result<(StatefulSet, Option<ApiFailure>), ApiFailure> {
-    let manager = crds::Connect::MANAGER;
+    let manager = crds::connect::resource::Connect::MANAGER;
     let client = &ctx.client;
     api::apply(client, manager, &children.account).await?;
     api::apply(client, manager, &children.config).await?;

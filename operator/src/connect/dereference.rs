@@ -1,6 +1,6 @@
 //! Step one: the cluster, the workers and their pods.
 
-use crds::Connect;
+use crds::connect::resource::Connect;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::ResourceExt as _;

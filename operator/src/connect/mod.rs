@@ -13,7 +13,8 @@ mod validate;
 
 use std::time::Duration;
 
-use crds::{Connect, ConnectStatus};
+use crds::ConnectStatus;
+use crds::connect::resource::Connect;
 use kube::ResourceExt as _;
 
 use crate::api::{self, ApiFailure};

@@ -1,7 +1,7 @@
 //! Whoever reaches a worker's REST API can make a connector that sends a mounted Secret anywhere. So workers that mount Secrets admit only
 //! one another and the operator.
 
-use crds::Connect;
+use crds::connect::resource::Connect;
 use k8s_openapi::api::core::v1::{Pod, PodSpec};
 use k8s_openapi::api::networking::v1::{
     NetworkPolicy, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicySpec,

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use crds::Connect;
+use crds::connect::resource::Connect;
 use crds::connector::resource::{Connector, workers_name};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use crds::connect::OPERATOR_KEYS;
-use crds::{Connect, Reason, Resources, Storage};
+use crds::connect::resource::Connect;
+use crds::{Reason, Resources, Storage};
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, PodTemplateSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Resource as _, ResourceExt as _};

@@ -1,6 +1,6 @@
 //! Step one: the Connect that runs it.
 
-use crds::Connect;
+use crds::connect::resource::Connect;
 use crds::connector::resource::Connector;
 use kube::ResourceExt as _;
 

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use crds::connect::resource::Connect;
 use crds::connector::OPERATOR_KEYS;
 use crds::connector::resource::Connector;
-use crds::{Connect, ConnectorState, Reason};
+use crds::{ConnectorState, Reason};
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 

@@ -2,8 +2,9 @@
 //!
 //! It is created and replaced, not applied: an apply would take over a Connect that somebody has just made under that name.
 
+use crds::Reason;
+use crds::connect::resource::{Connect, ConnectSpec};
 use crds::connector::resource::{Connector, Workers, workers_name};
-use crds::{Connect, ConnectSpec, Reason};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Resource as _, ResourceExt as _};
 
@@ -49,16 +50,13 @@ fn next(object: &Connector, found: Option<&Connect>) -> Option<Connect> {
 
 /// Image and configuration, but for the config topic, stay as whoever may edit the Connect has set them.
 fn spec(object: &Connector, workers: &Workers, found: Option<&ConnectSpec>) -> ConnectSpec {
-    let mut config = found.map(|found| found.config.clone()).unwrap_or_default();
-    config.insert(CONFIG_TOPIC.to_owned(), config_topic(object));
-    ConnectSpec {
-        cluster_ref: workers.cluster_ref.clone(),
-        replicas: workers.replicas,
-        storage: workers.storage.clone(),
-        resources: workers.resources.clone(),
-        config,
-        image: found.and_then(|found| found.image.clone()),
-    }
+    let mut spec = found.cloned().unwrap_or_else(|| ConnectSpec::new(workers.cluster_ref.clone()));
+    spec.cluster_ref = workers.cluster_ref.clone();
+    spec.replicas = workers.replicas;
+    spec.storage = workers.storage.clone();
+    spec.resources.clone_from(&workers.resources);
+    spec.config.insert(CONFIG_TOPIC.to_owned(), config_topic(object));
+    spec
 }
 
 /// Each object has its own: in that of a deleted Connector, the workers would find its connector and start it.

@@ -66,7 +66,7 @@ pub(crate) enum Outcome<S> {
 macro_rules! reconciled {
     ($kind:ident, $status:ident, $module:ident) => {
         impl crate::drive::Reconciled for $kind {
-            type Status = crds::$status;
+            type Status = $status;
             const KIND: &'static str = stringify!($kind);
             const MANAGER: &'static str = concat!("vltava-operator-", stringify!($module));
 

@@ -1,7 +1,9 @@
 //! Whole passes over an object, against an API server that remembers.
 
+use crds::Topic;
+use crds::cluster::resource::Cluster;
+use crds::connect::resource::Connect;
 use crds::streams_app::resource::StreamsApp;
-use crds::{Cluster, Connect, Topic};
 use kube::core::DeserializeGuard;
 use kube::{Resource, ResourceExt as _};
 use serde::de::DeserializeOwned;

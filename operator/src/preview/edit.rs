@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crds::Cluster;
+use crds::cluster::resource::Cluster;
 use serde_json::Value;
 
 use crate::webhook::Request;

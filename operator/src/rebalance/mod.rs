@@ -9,8 +9,9 @@ mod plan;
 
 use std::time::Duration;
 
+use crds::cluster::resource::Cluster;
 use crds::rebalance::LimitBefore;
-use crds::{Cluster, Reason, Rebalance, RebalanceStatus};
+use crds::{Reason, Rebalance, RebalanceStatus};
 use kube::ResourceExt as _;
 
 use self::plan::{Situation, Step};

@@ -48,7 +48,7 @@ impl FakeWorker {
         let router = Router::new().fallback(answer).with_state(worker.clone());
         tokio::spawn(async move { axum::serve(listener, router).await });
         let proxy = reqwest::Proxy::http(proxy).unwrap();
-        let client = reqwest::Client::builder().proxy(proxy).build().unwrap();
+        let client = transport::http::plain().proxy(proxy).build().unwrap();
         (worker, ConnectRest::new(client))
     }
 

@@ -1,6 +1,7 @@
 //! Step four: the order reaches Kafka.
 
-use crds::{Cluster, Topic};
+use crds::Topic;
+use crds::cluster::resource::Cluster;
 use kube::ResourceExt as _;
 
 use super::plan::Change;

@@ -78,7 +78,7 @@ impl WebhookServer {
         let failed = |source| ServerError::Listen { address: webhook.listen, source };
         let listener = TcpListener::bind(webhook.listen).await.map_err(failed)?;
         let address = listener.local_addr().map_err(failed)?;
-        let http = reqwest::Client::builder().no_proxy().build()?;
+        let http = transport::http::plain().build()?;
         let previewer = Previewer {
             client: client.clone(),
             http: http.clone(),

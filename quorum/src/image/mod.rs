@@ -1,6 +1,12 @@
 //! The image: what the cluster's metadata is after a number of records.
 
+mod acls;
+mod credentials;
+mod endpoints;
 mod hosting;
+mod quotas;
+mod tables;
+mod tokens;
 mod topics;
 
 use std::collections::BTreeMap;
@@ -9,10 +15,17 @@ use std::sync::Arc;
 use protocol::{Str, Uuid};
 use thiserror::Error;
 
+pub use acls::AclsImage;
+pub use credentials::CredentialsImage;
+pub use endpoints::EndpointsImage;
+pub use quotas::QuotasImage;
+pub use tokens::TokensImage;
 pub(crate) use topics::effective_min_isr;
 pub use topics::{PartitionImage, TopicImage, TopicsImage};
 
+use self::tables::Tables;
 use crate::record::{BrokerChange, BrokerRecord, ConfigResource, MetadataRecord, PartitionRecord};
+use crate::table::Table;
 
 /// Dynamic configs of one resource: Kafka's key → value.
 pub type ConfigMap = BTreeMap<String, String>;
@@ -26,6 +39,7 @@ pub struct MetadataImage {
     /// Configs of brokers and groups; a topic's configs are in its [`TopicImage`].
     configs: Arc<BTreeMap<ConfigResource, Arc<ConfigMap>>>,
     features: Arc<BTreeMap<String, i16>>,
+    tables: Tables,
     next_producer_id: i64,
     next_broker_epoch: i64,
 }
@@ -197,6 +211,11 @@ impl MetadataImage {
             MetadataRecord::Config { resource: ConfigResource::Topic(name), key, value } => {
                 Arc::make_mut(&mut self.topics).configure(name, key, value.as_deref())?;
             }
+            MetadataRecord::Config { resource, key, value }
+                if let Some(table) = Table::of(resource) =>
+            {
+                self.tables.apply(table, key, value.as_deref());
+            }
             MetadataRecord::Config { resource, key, value } => {
                 let configs = Arc::make_mut(&mut self.configs);
                 let map = Arc::make_mut(configs.entry(resource.clone()).or_default());
@@ -270,6 +289,7 @@ impl MetadataImage {
                 });
             }
         }
+        self.tables.to_records(&mut records);
         if self.next_producer_id > 0 {
             records.push(MetadataRecord::ProducerIds { next_producer_id: self.next_producer_id });
         }

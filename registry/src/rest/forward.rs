@@ -24,7 +24,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A client that talks to the URL that it is given, and to nobody else.
 pub(crate) fn forwarder() -> reqwest::Result<reqwest::Client> {
-    reqwest::Client::builder()
+    transport::http::plain()
         .no_proxy()
         .redirect(reqwest::redirect::Policy::none())
         // A kept connection may be closed as a request is sent, and then nobody knows whether it was carried out.

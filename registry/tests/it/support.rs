@@ -49,10 +49,7 @@ pub(crate) struct Api {
 
 impl Api {
     fn new(addr: SocketAddr) -> Api {
-        Api {
-            url: format!("http://{addr}"),
-            http: reqwest::Client::builder().no_proxy().build().unwrap(),
-        }
+        Api { url: format!("http://{addr}"), http: transport::http::plain().build().unwrap() }
     }
 
     /// Sends `METHOD /path`. The answer is the status and the body, as a string if it is not JSON.

@@ -48,7 +48,7 @@ pub(super) struct Peers(reqwest::Result<reqwest::Client>);
 
 impl Peers {
     pub(super) fn new() -> Peers {
-        let client = reqwest::Client::builder().no_proxy().connect_timeout(CONNECT_TIMEOUT);
+        let client = transport::http::plain().connect_timeout(CONNECT_TIMEOUT);
         Peers(
             client
                 .redirect(reqwest::redirect::Policy::none())

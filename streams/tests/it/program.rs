@@ -18,7 +18,7 @@ fn program(cluster: &Cluster, command: &str) -> Command {
 
 /// Asks until the answer has `text`.
 async fn wait_for_answer(url: &str, text: &str) {
-    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    let client = transport::http::plain().build().unwrap();
     loop {
         let answer = client.get(url).send().await.unwrap().text().await.unwrap();
         if answer.contains(text) {

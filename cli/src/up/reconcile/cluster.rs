@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crds::ClusterSpec;
+use crds::cluster::resource::ClusterSpec;
 
 use crate::up::object::Declared;
 use crate::up::status::Status;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crds::ConnectSpec;
+use crds::connect::resource::ConnectSpec;
 use crds::connector::resource::ConnectorSpec;
 
 use crate::up::desired::Desired;

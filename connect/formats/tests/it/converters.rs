@@ -23,7 +23,8 @@ fn order(more: &[(&str, Schema, Value)]) -> SchemaAndValue {
 }
 
 async fn ask(platform: &Platform, path: &str, body: Option<Json>) -> Json {
-    let (http, url) = (reqwest::Client::new(), format!("{}{path}", platform.url));
+    let (http, url) =
+        (transport::http::plain().build().unwrap(), format!("{}{path}", platform.url));
     let request = body.map_or(http.get(&url), |body| http.post(&url).json(&body));
     request.send().await.unwrap().error_for_status().unwrap().json().await.unwrap()
 }

@@ -125,7 +125,7 @@ impl Peers {
 
 /// Without idle connections: a request that fails on one may or may not have arrived.
 fn http_client() -> reqwest::Result<reqwest::Client> {
-    reqwest::Client::builder()
+    transport::http::plain()
         .no_proxy()
         .redirect(reqwest::redirect::Policy::none())
         .pool_max_idle_per_host(0)

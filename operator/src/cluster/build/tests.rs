@@ -1,4 +1,5 @@
-use crds::{Cluster, Reason};
+use crds::Reason;
+use crds::cluster::resource::Cluster;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;

@@ -10,7 +10,7 @@ mod words;
 
 use std::time::Duration;
 
-use crds::Cluster;
+use crds::cluster::resource::Cluster;
 use kube::{Client, ResourceExt as _};
 
 use super::access;

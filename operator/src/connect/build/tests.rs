@@ -1,5 +1,6 @@
+use crds::Reason;
+use crds::connect::resource::Connect;
 use crds::connect::{CONFIG_MAPS, SECRETS};
-use crds::{Connect, Reason};
 use k8s_openapi::api::core::v1::{Pod, PodSpec};
 
 use super::super::dereference::Live;

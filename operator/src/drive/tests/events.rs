@@ -1,6 +1,7 @@
 //! Events.
 
-use crds::{Cluster, Reason};
+use crds::Reason;
+use crds::cluster::resource::Cluster;
 use serde_json::json;
 
 use super::super::publish;

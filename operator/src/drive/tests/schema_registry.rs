@@ -78,7 +78,7 @@ async fn it_is_stalled_if_any_instance_reports_that_the_topic_has_lost_records()
     let proxy = reqwest::Proxy::http(format!("http://{}", listener.local_addr().unwrap())).unwrap();
     tokio::spawn(async move { axum::serve(listener, axum::Router::new().fallback(metrics)).await });
     let (api, ctx) = FakeApi::start().await;
-    let ctx = Context { http: reqwest::Client::builder().proxy(proxy).build().unwrap(), ..ctx };
+    let ctx = Context { http: transport::http::plain().proxy(proxy).build().unwrap(), ..ctx };
     put_cluster(&api, "True");
     pass(&api, &ctx, json!({"replicas": 2})).await;
     for (name, stalled) in [("x-registry-0", "False"), ("x-registry-1", "True")] {

@@ -36,7 +36,7 @@ async fn ask_of(
     port: i32,
     question: Question,
 ) -> Result<Answer, SafetyFailure> {
-    let (http, kafka) = (reqwest::Client::new(), KafkaClients::default());
+    let (http, kafka) = (transport::http::plain().build().unwrap(), KafkaClients::default());
     three(&http, &kafka, cluster, port).ask(&question).await
 }
 
@@ -67,7 +67,7 @@ async fn a_broker_that_does_not_know_a_path_says_nothing_of_its_release() {
     let quorum = || async { axum::Json(json!({"leader": 1, "highWatermark": 9})) };
     let router = Router::new().route("/safety/quorum", axum::routing::get(quorum));
     tokio::spawn(async move { axum::serve(listener, router).await });
-    let (http, kafka) = (reqwest::Client::new(), KafkaClients::default());
+    let (http, kafka) = (transport::http::plain().build().unwrap(), KafkaClients::default());
     let known = KnownCluster { id: "abc".into(), metadata_offset: 5 };
     let brokers = three(&http, &kafka, Some(known), port);
     let answer = brokers.ask(&Question::Features).await;

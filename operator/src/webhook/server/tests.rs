@@ -24,7 +24,7 @@ async fn server(client: &Client) -> (WebhookServer, reqwest::Client, Arc<Metrics
     let stop = CancellationToken::new();
     let server =
         WebhookServer::start(client, &config, &webhook, Arc::clone(&metrics), stop).await.unwrap();
-    let http = reqwest::Client::new();
+    let http = transport::http::plain().build().unwrap();
     (server, http, metrics)
 }
 

@@ -1,0 +1,103 @@
+//! [`Acl`]: one rule, and its parts as the protocol numbers them.
+
+use serde::{Deserialize, Serialize};
+
+use crate::Principal;
+
+/// The name of the one resource of type [`ResourceType::Cluster`].
+pub const CLUSTER: &str = "kafka-cluster";
+/// As a literal name: every resource of a type. As a host: every host.
+pub const WILDCARD: &str = "*";
+
+/// An enum whose variants have the numbers of Kafka's protocol.
+macro_rules! numbered {
+    ($(#[$doc:meta])* $name:ident { $($variant:ident = $code:literal),+ $(,)? }) => {
+        $(#[$doc])*
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+        #[non_exhaustive]
+        pub enum $name { $($variant = $code),+ }
+
+        impl $name {
+            /// Every one, by number.
+            pub const ALL: &[Self] = &[$(Self::$variant),+];
+
+            /// Its number in the protocol.
+            pub fn code(self) -> i8 {
+                self as i8
+            }
+
+            /// The one with this number. What only filters have, such as `ANY`, is none.
+            pub fn of(code: i8) -> Option<Self> {
+                Self::ALL.iter().copied().find(|known| known.code() == code)
+            }
+        }
+    };
+}
+
+numbered! {
+    /// What a rule is about.
+    ResourceType { Topic = 2, Group = 3, Cluster = 4, TransactionalId = 5, DelegationToken = 6, User = 7 }
+}
+
+numbered! {
+    /// How a rule's name is compared with that of a resource.
+    PatternType { Literal = 3, Prefixed = 4 }
+}
+
+numbered! {
+    /// Whether a rule allows or denies.
+    Permission { Deny = 2, Allow = 3 }
+}
+
+numbered! {
+    /// What is done to a resource.
+    Operation {
+        All = 2, Read = 3, Write = 4, Create = 5, Delete = 6, Alter = 7, Describe = 8, ClusterAction = 9, DescribeConfigs = 10,
+        AlterConfigs = 11, IdempotentWrite = 12, CreateTokens = 13, DescribeTokens = 14, TwoPhaseCommit = 15,
+    }
+}
+
+/// One rule: a principal, from a host, is allowed or denied an operation on resources.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Acl {
+    /// The type of the resources.
+    pub resource_type: ResourceType,
+    /// Their name, or what their names begin with.
+    pub resource_name: String,
+    /// Which of the two `resource_name` is.
+    pub pattern_type: PatternType,
+    /// `User:*` is everybody.
+    pub principal: Principal,
+    /// An IP address, or [`WILDCARD`].
+    pub host: String,
+    /// What is allowed or denied.
+    pub operation: Operation,
+    /// A rule that denies wins over all that allow.
+    pub permission: Permission,
+}
+
+impl Acl {
+    /// Allows an operation on the resource of this name, from every host.
+    pub fn allow(
+        principal: &Principal,
+        operation: Operation,
+        of: ResourceType,
+        name: &str,
+    ) -> Self {
+        Self {
+            resource_type: of,
+            resource_name: name.to_owned(),
+            pattern_type: PatternType::Literal,
+            principal: principal.clone(),
+            host: WILDCARD.to_owned(),
+            operation,
+            permission: Permission::Allow,
+        }
+    }
+
+    /// The same for all resources whose names begin with its name.
+    #[must_use]
+    pub fn prefixed(self) -> Self {
+        Self { pattern_type: PatternType::Prefixed, ..self }
+    }
+}

@@ -1,0 +1,19 @@
+//! Who a client is, what it may do, and how much of it.
+//!
+//! | module | what it decides |
+//! |---|---|
+//! | [`principal`] | the name by which a client is known |
+//! | [`acl`] | whether a principal may do an operation on a resource |
+//! | [`sasl`] | whether a client has proved its name |
+//! | [`quota`] | how long a client waits for what it has used |
+//!
+//! It must not know sockets, threads, files or the clock: time is a parameter.
+//!
+//! Invariant: no `Debug` or `Display` of this crate shows a password, key or token.
+
+pub mod acl;
+pub mod principal;
+pub mod quota;
+pub mod sasl;
+
+pub use principal::Principal;

@@ -1,0 +1,111 @@
+//! Who is at the other end of a connection, and what the connection may do now.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use protocol::Str;
+use security::Principal;
+use tokio::time::Instant;
+use transport::SecurityProtocol;
+
+use crate::connection::CloseReason;
+
+/// On whose behalf a request is handled.
+#[derive(Debug, Clone)]
+pub(crate) struct Identity {
+    /// The name of the listener that accepted the connection, in upper case.
+    pub(crate) listener: Str,
+    /// What the connection uses.
+    pub(crate) protocol: SecurityProtocol,
+    /// The client's address; for a forwarded request, that of the client that sent it first.
+    pub(crate) peer: SocketAddr,
+    pub(crate) principal: Principal,
+    pub(crate) proof: Proof,
+    pub(crate) pause: Arc<Pause>,
+}
+
+/// How a client has shown that it is its principal.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Proof {
+    /// Not at all: it is anonymous.
+    Nothing,
+    /// By a certificate, a password, or an identity provider's token.
+    Credentials,
+    /// By a delegation token of the principal.
+    DelegationToken,
+    /// The request is this node's own: it needs no right, and has no quota.
+    ThisNode,
+}
+
+/// Until when a connection's further requests are not handled, because it has exceeded a quota (KIP-219).
+#[derive(Debug, Default)]
+pub(crate) struct Pause(Mutex<Option<Instant>>);
+
+impl Pause {
+    /// Pauses the connection at least until `end`.
+    pub(crate) fn extend_to(&self, end: Instant) {
+        let mut until = self.0.lock();
+        *until = (*until).max(Some(end));
+    }
+
+    /// The end of the pause that was asked for since the last call.
+    pub(crate) fn take(&self) -> Option<Instant> {
+        self.0.lock().take()
+    }
+}
+
+/// The state of one connection. Its task owns it.
+#[derive(Debug)]
+pub(crate) struct Session {
+    identity: Arc<Identity>,
+    is_logged_in: bool,
+    closing: Option<CloseReason>,
+}
+
+impl Session {
+    /// The session of a connection whose TLS handshake, if it has one, is complete.
+    pub(crate) fn new(identity: Identity) -> Self {
+        let is_logged_in = !identity.protocol.has_sasl();
+        Self { identity: Arc::new(identity), is_logged_in, closing: None }
+    }
+
+    pub(crate) fn identity(&self) -> &Arc<Identity> {
+        &self.identity
+    }
+
+    /// False until the first SASL exchange has succeeded. Until then frames are small, and the time is short.
+    pub(crate) fn is_logged_in(&self) -> bool {
+        self.is_logged_in
+    }
+
+    /// A SASL exchange has succeeded.
+    pub(crate) fn log_in(&mut self, principal: Principal, proof: Proof) {
+        self.identity = Arc::new(Identity { principal, proof, ..(*self.identity).clone() });
+        self.is_logged_in = true;
+    }
+
+    /// No further frame is handled, and the connection ends when the replies that it owes are written.
+    pub(crate) fn close_after_replies(&mut self, reason: CloseReason) {
+        self.closing.get_or_insert(reason);
+    }
+
+    /// Why the connection is to end, if it is.
+    pub(crate) fn take_closing(&mut self) -> Option<CloseReason> {
+        self.closing.take()
+    }
+}
+
+impl Identity {
+    /// A client that has not authenticated.
+    pub(crate) fn anonymous(listener: Str, protocol: SecurityProtocol, peer: SocketAddr) -> Self {
+        let (principal, proof) = (Principal::anonymous(), Proof::Nothing);
+        Self { listener, protocol, peer, principal, proof, pause: Arc::default() }
+    }
+
+    /// This node, for the requests that it makes to itself.
+    pub(crate) fn this_node(peer: SocketAddr) -> Self {
+        let anonymous = Self::anonymous(Str::default(), SecurityProtocol::Plaintext, peer);
+        Self { proof: Proof::ThisNode, ..anonymous }
+    }
+}

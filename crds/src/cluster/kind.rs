@@ -1,0 +1,73 @@
+//! What Kubernetes knows of the kind beside its spec: names, columns, and rules of the whole object.
+
+/// Makes `Cluster` of a `ClusterSpec`: of today's, and of that of release 0.1.
+macro_rules! cluster {
+    ($($spec:tt)*) => {
+        #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, kube::CustomResource)]
+        #[serde(deny_unknown_fields, rename_all = "camelCase")]
+        #[kube(
+            group = "vltava.dev",
+            version = "v1alpha1",
+            kind = "Cluster",
+            namespaced,
+            status = "ClusterStatus",
+            derive = "PartialEq",
+            shortname = "vcl",
+            category = "vltava",
+            doc = "A Kafka-compatible cluster: brokers with their volumes, configuration and addresses. Deleting it stops the brokers and keeps their volumes; a Cluster of the same name takes them up again. A new value of the annotation `vltava.dev/restart` restarts the brokers, one at a time, when they say that it is safe: `kubectl annotate clusters.vltava.dev demo --overwrite vltava.dev/restart=\"$(date)\"`. So does `kubectl rollout restart` of their StatefulSets, while the operator runs. The annotation `vltava.dev/keep-features` leaves the levels of features as they are after an upgrade, so that the older image can be started again.",
+            scale(
+                spec_replicas_path = ".spec.brokers.replicas",
+                status_replicas_path = ".status.replicas",
+                label_selector_path = ".status.selector"
+            ),
+            printcolumn(
+                name = "Ready",
+                type_ = "string",
+                json_path = ".status.conditions[?(@.type==\"Ready\")].status",
+                description = "Whether every broker serves as the spec asks."
+            ),
+            printcolumn(
+                name = "Status",
+                type_ = "string",
+                json_path = ".status.conditions[?(@.type==\"Ready\")].reason",
+                description = "Why, in a word."
+            ),
+            printcolumn(
+                name = "Brokers",
+                type_ = "integer",
+                json_path = ".spec.brokers.replicas",
+                description = "Brokers that the spec asks for."
+            ),
+            printcolumn(
+                name = "Up",
+                type_ = "integer",
+                json_path = ".status.readyReplicas",
+                description = "Brokers that are ready."
+            ),
+            printcolumn(
+                name = "Bootstrap",
+                type_ = "string",
+                json_path = ".status.bootstrap",
+                description = "Address for clients."
+            ),
+            printcolumn(
+                name = "Age",
+                type_ = "date",
+                json_path = ".metadata.creationTimestamp",
+                description = "Since the object was created."
+            ),
+            printcolumn(
+                name = "Message",
+                type_ = "string",
+                json_path = ".status.conditions[?(@.type==\"Ready\")].message",
+                description = "Why, for people."
+            )
+        )]
+        #[kube(validation = crate::rules::workload_name("Cluster"))]
+        #[kube(validation = crate::rules::fixed_storage_class("brokers.storage"))]
+        #[kube(validation = kube::core::Rule::new("size(self.metadata.name) <= 40").message("the name of a Cluster has at most 40 characters: the names of its pods and volumes grow from it"))]
+        $($spec)*
+    };
+}
+
+pub(super) use cluster;

@@ -1,0 +1,64 @@
+//! The parts of the image that are kept as rows of a [`Table`].
+
+use std::sync::Arc;
+
+use super::{AclsImage, CredentialsImage, EndpointsImage, MetadataImage, QuotasImage, TokensImage};
+use crate::record::MetadataRecord;
+use crate::table::Table;
+
+/// Images share each table until it changes.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(super) struct Tables {
+    endpoints: Arc<EndpointsImage>,
+    acls: Arc<AclsImage>,
+    credentials: Arc<CredentialsImage>,
+    tokens: Arc<TokensImage>,
+    quotas: Arc<QuotasImage>,
+}
+
+impl Tables {
+    pub(super) fn apply(&mut self, table: Table, key: &str, value: Option<&str>) {
+        match table {
+            Table::Endpoints => Arc::make_mut(&mut self.endpoints).apply(key, value),
+            Table::Acls => Arc::make_mut(&mut self.acls).apply(key, value),
+            Table::Credentials => Arc::make_mut(&mut self.credentials).apply(key, value),
+            Table::Tokens => Arc::make_mut(&mut self.tokens).apply(key, value),
+            Table::Quotas => Arc::make_mut(&mut self.quotas).apply(key, value),
+        }
+    }
+
+    pub(super) fn to_records(&self, records: &mut Vec<MetadataRecord>) {
+        self.endpoints.to_records(records);
+        self.acls.to_records(records);
+        self.credentials.to_records(records);
+        self.tokens.to_records(records);
+        self.quotas.to_records(records);
+    }
+}
+
+impl MetadataImage {
+    /// The listeners of brokers.
+    pub fn endpoints(&self) -> &Arc<EndpointsImage> {
+        &self.tables.endpoints
+    }
+
+    /// Access control lists.
+    pub fn acls(&self) -> &Arc<AclsImage> {
+        &self.tables.acls
+    }
+
+    /// Salted hashes of users' passwords.
+    pub fn credentials(&self) -> &Arc<CredentialsImage> {
+        &self.tables.credentials
+    }
+
+    /// Delegation tokens.
+    pub fn tokens(&self) -> &Arc<TokensImage> {
+        &self.tables.tokens
+    }
+
+    /// Quotas of clients.
+    pub fn quotas(&self) -> &Arc<QuotasImage> {
+        &self.tables.quotas
+    }
+}
