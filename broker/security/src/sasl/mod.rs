@@ -1,1 +1,36 @@
 //! SASL mechanisms, for clients and for brokers.
+//!
+//! A client steps through a [`ClientExchange`]. A broker reads a client's first message with [`plain`], [`scram`] or [`oauth`], looks up what
+//! it knows of the name, and has the same module check the proof.
+
+mod client;
+pub mod jaas;
+mod mechanism;
+pub mod scram;
+
+pub use client::ClientExchange;
+pub use mechanism::Mechanism;
+
+/// Why an exchange has failed. No variant holds a part of a message that can be secret.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum SaslError {
+    /// A message does not have the form that its mechanism prescribes.
+    #[error("malformed SASL message: {0}")]
+    Malformed(&'static str),
+    /// The client does not know the password, or its name is not known.
+    #[error("the user is not known, or the password is wrong")]
+    WrongPassword,
+    /// The client asked to act as somebody else.
+    #[error("the authorization id is not the authenticated name")]
+    OtherAuthorizationId,
+    /// The server could not show that it knows the user's credential.
+    #[error("the server's signature is wrong: it does not know this user's credential")]
+    WrongServerSignature,
+    /// The server asks for a hash that is too weak or too costly.
+    #[error("the server asks for {0} iterations, which is outside what SCRAM clients accept")]
+    Iterations(u32),
+    /// The server sent an error in place of a challenge.
+    #[error("the server refused the login: {0:?}")]
+    Refused(String),
+}

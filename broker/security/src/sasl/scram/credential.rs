@@ -1,0 +1,84 @@
+//! [`Credential`]: what a broker keeps of a password.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use subtle::ConstantTimeEq;
+
+use super::{DEFAULT_ITERATIONS, Hash, client_key, salted_password};
+
+/// Enough to check a password, and not enough to log in.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Credential {
+    pub(super) iterations: u32,
+    #[serde(with = "in_base64")]
+    pub(super) salt: Vec<u8>,
+    #[serde(with = "in_base64")]
+    pub(super) stored_key: Vec<u8>,
+    #[serde(with = "in_base64")]
+    pub(super) server_key: Vec<u8>,
+}
+
+impl Credential {
+    /// The credential of a password.
+    pub fn of_password(hash: Hash, password: &str, salt: &[u8], iterations: u32) -> Self {
+        Self::of_salted(hash, &salted_password(hash, password, salt, iterations), salt, iterations)
+    }
+
+    /// The credential of what [`salted_password`] has made of a password with this salt and these iterations.
+    pub fn of_salted(hash: Hash, salted: &[u8], salt: &[u8], iterations: u32) -> Self {
+        let stored_key = hash.digest(&client_key(hash, salted));
+        let server_key = hash.hmac(salted, b"Server Key");
+        Self { iterations, salt: salt.to_vec(), stored_key, server_key }
+    }
+
+    /// A credential for a name that has none, so that its login looks like one with a wrong password. No password fits it. Its salt is
+    /// the same whenever `secret` and `user` are.
+    pub fn decoy(hash: Hash, secret: &[u8], user: &str) -> Self {
+        let salt = salt_of(&hash.hmac(secret, user.as_bytes()));
+        let (stored_key, server_key) = (vec![0; hash.output_len()], vec![0; hash.output_len()]);
+        Self { iterations: DEFAULT_ITERATIONS, salt, stored_key, server_key }
+    }
+
+    /// How often the password was hashed.
+    pub fn iterations(&self) -> u32 {
+        self.iterations
+    }
+
+    /// Whether a client derives the same salted password for both credentials.
+    pub fn is_salted_like(&self, other: &Self) -> bool {
+        self.iterations == other.iterations && self.salt == other.salt
+    }
+
+    /// Whether this is the credential of `password`. It takes milliseconds.
+    pub fn is_of(&self, hash: Hash, password: &str) -> bool {
+        let other = Self::of_password(hash, password, &self.salt, self.iterations);
+        other.stored_key.ct_eq(&self.stored_key).into()
+    }
+}
+
+/// A salt that looks like those of Kafka's tools: 25 digits of base 36.
+pub(crate) fn salt_of(random: &[u8]) -> Vec<u8> {
+    let digit = |byte: &u8| char::from_digit(u32::from(*byte) % 36, 36).unwrap_or('0') as u8;
+    random.iter().take(25).map(digit).collect()
+}
+
+impl fmt::Debug for Credential {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Credential").field("iterations", &self.iterations).finish_non_exhaustive()
+    }
+}
+
+mod in_base64 {
+    use base64::Engine;
+    use base64::engine::general_purpose::STANDARD;
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    pub(super) fn serialize<S: Serializer>(bytes: &[u8], to: S) -> Result<S::Ok, S::Error> {
+        to.serialize_str(&STANDARD.encode(bytes))
+    }
+
+    pub(super) fn deserialize<'a, D: Deserializer<'a>>(from: D) -> Result<Vec<u8>, D::Error> {
+        STANDARD.decode(String::deserialize(from)?).map_err(serde::de::Error::custom)
+    }
+}

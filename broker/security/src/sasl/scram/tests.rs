@@ -1,0 +1,118 @@
+use super::text::{decode, encode};
+use super::*;
+use crate::sasl::{ClientExchange, SaslError};
+
+fn credential(hash: Hash, password: &str, salt: &str) -> Credential {
+    Credential::of_password(hash, password, salt.as_bytes(), 4096)
+}
+
+fn log_in(
+    hash: Hash,
+    password: &str,
+    current: &Credential,
+    previous: Option<&Credential>,
+) -> Result<(), SaslError> {
+    let mut client = ClientExchange::scram(hash, "a=2C,b", password, true, "abc");
+    let first = ClientFirst::parse(&client.step(b"")?.unwrap())?;
+    assert_eq!((first.user(), first.is_token()), ("a=2C,b", true));
+    let challenge = first.challenge(hash, current.clone(), previous.cloned(), "def");
+    let proof = client.step(challenge.message())?.unwrap();
+    assert_eq!(client.step(&challenge.verify(&proof)?)?, None);
+    Ok(())
+}
+
+#[test]
+fn both_halves_write_the_example_of_rfc_7677() {
+    let nonce = "rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0";
+    let (own, servers) = nonce.split_at(20);
+    let mut client = ClientExchange::scram(Hash::Sha256, "user", "pencil", false, own);
+    let first = client.step(b"").unwrap().unwrap();
+    assert_eq!(first, b"n,,n=user,r=rOprNGfwEbeRWgbNEkqO");
+    let salt = decode("W22ZaJ0SNY7soEsUEjb6gQ==").unwrap();
+    let stored = Credential::of_password(Hash::Sha256, "pencil", &salt, 4096);
+    let first = ClientFirst::parse(&first).unwrap();
+    let challenge = first.challenge(Hash::Sha256, stored, None, servers);
+    let expected = format!("r={nonce},s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096");
+    assert_eq!(challenge.message(), expected.as_bytes());
+    let proof = client.step(challenge.message()).unwrap().unwrap();
+    let expected = format!("c=biws,r={nonce},p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=");
+    assert_eq!(proof, expected.as_bytes());
+    let last = challenge.verify(&proof).unwrap();
+    assert_eq!(last, b"v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=");
+    assert_eq!(client.step(&last), Ok(None));
+}
+
+#[test]
+fn the_previous_password_counts_only_with_the_same_salt() {
+    for hash in Hash::ALL {
+        let (new, old) = (credential(hash, "new", "salt"), credential(hash, "old", "salt"));
+        assert_eq!(log_in(hash, "new", &new, Some(&old)), Ok(()));
+        assert_eq!(log_in(hash, "old", &new, Some(&old)), Ok(()));
+        assert_eq!(log_in(hash, "old", &new, None), Err(SaslError::WrongPassword));
+        let other = credential(hash, "old", "pepper");
+        assert_eq!(log_in(hash, "old", &new, Some(&other)), Err(SaslError::WrongPassword));
+        assert!(new.is_of(hash, "new") && !new.is_of(hash, "old"));
+    }
+}
+
+#[test]
+fn an_unknown_user_has_a_stable_salt_and_a_wrong_password() {
+    let decoy = |user| Credential::decoy(Hash::Sha512, b"secret", user);
+    assert!(decoy("a").is_salted_like(&decoy("a")) && !decoy("a").is_salted_like(&decoy("b")));
+    assert_eq!(log_in(Hash::Sha512, "", &decoy("a"), None), Err(SaslError::WrongPassword));
+}
+
+#[test]
+fn the_nonce_is_the_challenges_or_that_of_an_old_librdkafka() {
+    let hash = Hash::Sha256;
+    let salted = salted_password(hash, "pw", b"salt", 4096);
+    let stored = Credential::of_salted(hash, &salted, b"salt", 4096);
+    for (nonce, is_accepted) in [("abcd", true), ("ababcd", true), ("xabcd", false), ("ab", false)]
+    {
+        let first = ClientFirst::parse(b"n,,n=u,r=ab").unwrap();
+        let challenge = first.challenge(hash, stored.clone(), None, "cd");
+        let signed = format!("n=u,r=ab,r=abcd,s=c2FsdA==,i=4096,c=biws,r={nonce}");
+        let signature = hash.hmac(&stored.stored_key, signed.as_bytes());
+        let proof = encode(&xor(&client_key(hash, &salted), &signature));
+        let verdict = challenge.verify(format!("c=biws,r={nonce},p={proof}").as_bytes());
+        assert_eq!(verdict.is_ok(), is_accepted, "{nonce}");
+    }
+}
+
+#[test]
+fn a_client_refuses_a_server_that_cheats() {
+    let answer = |challenge: &str| {
+        let mut client = ClientExchange::scram(Hash::Sha256, "u", "pw", false, "ab");
+        client.step(b"")?;
+        client.step(challenge.as_bytes())?;
+        client.step(b"v=AAAA")
+    };
+    assert_eq!(answer("r=abcd,s=c2FsdA==,i=1"), Err(SaslError::Iterations(1)));
+    assert!(matches!(answer("r=xycd,s=c2FsdA==,i=4096"), Err(SaslError::Malformed(_))));
+    assert_eq!(answer("r=abcd,s=c2FsdA==,i=4096"), Err(SaslError::WrongServerSignature));
+}
+
+#[test]
+fn no_damaged_message_logs_in() {
+    let (hash, mut random) = (Hash::Sha256, fastrand::Rng::with_seed(5802));
+    let stored = credential(hash, "pw", "salt");
+    let mut client = ClientExchange::scram(hash, "user", "pw", false, "abc");
+    let first = client.step(b"").unwrap().unwrap();
+    let proof = client.step(b"r=abcdef,s=c2FsdA==,i=4096").unwrap().unwrap();
+    let verdict = |[first, proof]: &[Vec<u8>; 2]| {
+        ClientFirst::parse(first)?.challenge(hash, stored.clone(), None, "def").verify(proof)
+    };
+    let whole = [first, proof];
+    assert!(verdict(&whole).is_ok());
+    for _ in 0..2000 {
+        let mut messages = whole.clone();
+        let message = &mut messages[random.usize(..2)];
+        let at = random.usize(..message.len());
+        match random.u8(..3) {
+            0 => message.truncate(at),
+            1 => message.insert(at, random.u8(..)),
+            _ => message[at] ^= random.u8(1..),
+        }
+        assert!(verdict(&messages).is_err(), "{messages:?}");
+    }
+}

@@ -1,0 +1,56 @@
+//! The parts of SCRAM's messages.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+
+use crate::sasl::SaslError;
+
+/// No message of a real client or server is longer.
+const MAX_MESSAGE: usize = 4096;
+
+pub(super) fn text(message: &[u8]) -> Result<&str, SaslError> {
+    if message.len() > MAX_MESSAGE {
+        return Err(SaslError::Malformed("it is too long for SCRAM"));
+    }
+    str::from_utf8(message).map_err(|_| SaslError::Malformed("it is not UTF-8"))
+}
+
+/// The value of the next attribute, which must begin with `prefix` and must not be empty.
+pub(super) fn attribute<'a>(
+    attributes: &mut impl Iterator<Item = &'a str>,
+    prefix: &str,
+    or_else: &'static str,
+) -> Result<&'a str, SaslError> {
+    let value = attributes.next().and_then(|next| next.strip_prefix(prefix));
+    value.filter(|value| !value.is_empty()).ok_or(SaslError::Malformed(or_else))
+}
+
+pub(super) fn encode(bytes: &[u8]) -> String {
+    STANDARD.encode(bytes)
+}
+
+pub(super) fn decode(value: &str) -> Result<Vec<u8>, SaslError> {
+    STANDARD.decode(value).map_err(|_| SaslError::Malformed("a value is not Base64"))
+}
+
+pub(super) fn escape(name: &str) -> String {
+    name.replace('=', "=3D").replace(',', "=2C")
+}
+
+pub(super) fn unescape(written: &str) -> Result<String, SaslError> {
+    let name = written.replace("=2C", ",").replace("=3D", "=");
+    if escape(&name) != written || name.contains('\0') {
+        return Err(SaslError::Malformed("a name has a character that must be escaped"));
+    }
+    Ok(name)
+}
+
+/// Splits the header of a client's first message (RFC 5801) off: the authorization id, if there is one, and the rest.
+pub(in crate::sasl) fn split_header(message: &str) -> Result<(Option<String>, &str), SaslError> {
+    let malformed = SaslError::Malformed("it begins with neither `n,,` nor `n,a=NAME,`");
+    match message.strip_prefix("n,").and_then(|rest| rest.split_once(',')) {
+        Some(("", rest)) => Ok((None, rest)),
+        Some((id, rest)) => Ok((Some(unescape(id.strip_prefix("a=").ok_or(malformed)?)?), rest)),
+        None => Err(malformed),
+    }
+}
