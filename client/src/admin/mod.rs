@@ -2,6 +2,7 @@
 
 pub(crate) mod configs;
 mod consumer_group;
+mod credentials;
 mod delete_topics;
 mod groups;
 mod log_dirs;
