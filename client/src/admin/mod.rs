@@ -8,6 +8,7 @@ mod groups;
 mod log_dirs;
 mod offsets;
 mod quorum;
+mod quotas;
 mod streams_group;
 mod topics;
 mod transactions;

@@ -5,6 +5,7 @@
 
 mod alter_configs;
 mod alter_partition;
+mod alter_quotas;
 mod balance_leaders;
 mod brokers;
 mod create_partitions;
@@ -40,6 +41,7 @@ use protocol::Uuid;
 
 pub use alter_configs::{AlterConfigs, ConfigOp, ConfigsAnswer, ResourceChange};
 pub use alter_partition::{AlterPartition, IsrChange, IsrError, StaleBrokerEpoch};
+pub use alter_quotas::{AlterQuotas, QuotaChange};
 pub use balance_leaders::{BalanceLeaders, ElectMissingLeaders, MAX_ELECTIONS_PER_ROUND};
 pub use brokers::{RegisterBroker, RegisterError};
 pub use create_partitions::{CreatePartitions, MorePartitions, PartitionsError};

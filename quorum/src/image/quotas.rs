@@ -1,14 +1,72 @@
 //! Quotas of clients, as [`crate::table::Table::Quotas`] has them.
+//!
+//! An entity has one row. Its key is the entity's parts in JSON: `[["user","alice"],["client-id",null]]`. Its value has the numbers as
+//! text, which is read back to the last bit: `{"producer_byte_rate":"1024.0"}`.
+
+use std::collections::BTreeMap;
+
+use security::quota::{Entity, Limits, Quotas};
 
 use crate::record::MetadataRecord;
+use crate::table::Table;
 
 /// Quotas of clients.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct QuotasImage {}
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct QuotasImage(Quotas);
 
 impl QuotasImage {
-    /// Takes up a row, or its removal.
-    pub(super) fn apply(&mut self, _key: &str, _value: Option<&str>) {}
+    /// All of them.
+    pub fn all(&self) -> &Quotas {
+        &self.0
+    }
 
-    pub(super) fn to_records(&self, _records: &mut Vec<MetadataRecord>) {}
+    /// The record that gives an entity these quotas and no others.
+    pub(crate) fn record(entity: &Entity, limits: &Limits) -> MetadataRecord {
+        // JSON can hold any list of texts.
+        let key = serde_json::to_string(&entity.parts().collect::<Vec<_>>()).unwrap_or_default();
+        if limits.is_empty() {
+            return Table::Quotas.remove(key);
+        }
+        let values = limits.iter().map(|(kind, value)| (kind.key(), format!("{value:?}")));
+        Table::Quotas.set(key, &values.collect::<BTreeMap<_, _>>())
+    }
+
+    /// Takes up a row, or its removal.
+    pub(super) fn apply(&mut self, key: &str, value: Option<&str>) {
+        let parts: Vec<(String, Option<String>)> = Table::read(key).unwrap_or_default();
+        let parts = parts.iter().map(|(entity_type, name)| (entity_type.as_str(), name.as_deref()));
+        let Ok(entity) = Entity::from_parts(parts) else { return };
+        let values: BTreeMap<String, String> = value.and_then(Table::read).unwrap_or_default();
+        let limits = values.iter().fold(Limits::default(), |limits, (key, value)| {
+            limits.changed(&entity, [(key.as_str(), value.parse().ok())]).unwrap_or(limits)
+        });
+        self.0.set(entity, limits);
+    }
+
+    pub(super) fn to_records(&self, records: &mut Vec<MetadataRecord>) {
+        records
+            .extend(self.0.entities().iter().map(|(entity, limits)| Self::record(entity, limits)));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::MetadataImage;
+
+    #[test]
+    fn rows_are_read_as_they_were_written() {
+        let entity = Entity::from_parts([("user", Some("a\",null")), ("client-id", None)]).unwrap();
+        let changes = [("request_percentage", Some(0.1 + 0.2)), ("producer_byte_rate", Some(1e18))];
+        let limits = Limits::default().changed(&entity, changes).unwrap();
+        let (mut image, row) = (MetadataImage::default(), QuotasImage::record(&entity, &limits));
+        image.apply(&row).unwrap();
+        image.apply(&Table::Quotas.set("no.entity".into(), &1)).unwrap();
+        assert_eq!(image.quotas().all().entities(), &BTreeMap::from([(entity.clone(), limits)]));
+        let mut records = Vec::new();
+        image.quotas().to_records(&mut records);
+        assert_eq!(records, [row]);
+        image.apply(&QuotasImage::record(&entity, &Limits::default())).unwrap();
+        assert_eq!(**image.quotas(), QuotasImage::default());
+    }
 }

@@ -1,0 +1,133 @@
+//! [`Entity`]: whom a quota is for.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::net::IpAddr;
+
+use super::QuotaError;
+
+/// The longest client id that a request's header can hold.
+const MAX_NAME_BYTES: usize = i16::MAX as usize;
+
+/// What a part of an entity names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum EntityType {
+    /// The name of a principal.
+    User,
+    /// What a client calls itself.
+    ClientId,
+    /// The address that a client connects from.
+    Ip,
+}
+
+/// A name, or `None` for the default: every name that has no quota of its own.
+pub type Name = Option<String>;
+
+/// A user, a client id, both, or an address.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Entity(BTreeMap<EntityType, Name>);
+
+impl EntityType {
+    /// Kafka's name.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::User => "user",
+            Self::ClientId => "client-id",
+            Self::Ip => "ip",
+        }
+    }
+
+    pub(super) fn named(name: &str) -> Result<Self, QuotaError> {
+        let found = [Self::User, Self::ClientId, Self::Ip].into_iter().find(|t| t.name() == name);
+        found.ok_or_else(|| QuotaError::UnknownType(name.to_owned()))
+    }
+
+    /// A name as entities have it: of the ways to write an address they have one.
+    pub(super) fn canonical(self, name: &str) -> Result<String, QuotaError> {
+        match self {
+            _ if name.is_empty() => Err(QuotaError::EmptyName(self)),
+            _ if name.len() > MAX_NAME_BYTES => Err(QuotaError::LongName(self)),
+            Self::Ip => match name.parse::<IpAddr>() {
+                Ok(ip) => Ok(ip.to_canonical().to_string()),
+                Err(_) => Err(QuotaError::NotAnAddress(name.to_owned())),
+            },
+            Self::User | Self::ClientId => Ok(name.to_owned()),
+        }
+    }
+}
+
+impl fmt::Display for EntityType {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
+/// Parts by their types, which must be able to stand together.
+pub(super) fn by_type<T>(
+    parts: impl Iterator<Item = Result<(EntityType, T), QuotaError>>,
+) -> Result<BTreeMap<EntityType, T>, QuotaError> {
+    let mut found = BTreeMap::new();
+    for part in parts {
+        let (entity_type, value) = part?;
+        if found.insert(entity_type, value).is_some() {
+            return Err(QuotaError::TypeTwice(entity_type));
+        }
+    }
+    if found.len() > 1 && found.contains_key(&EntityType::Ip) {
+        return Err(QuotaError::AddressCombined);
+    }
+    Ok(found)
+}
+
+impl Entity {
+    /// One user, with whatever client id.
+    pub fn user(name: &str) -> Self {
+        Self(BTreeMap::from([(EntityType::User, Some(name.to_owned()))]))
+    }
+
+    /// The entity of types and names as the protocol has them.
+    pub fn from_parts<'a>(
+        parts: impl IntoIterator<Item = (&'a str, Option<&'a str>)>,
+    ) -> Result<Self, QuotaError> {
+        let parts = by_type(parts.into_iter().map(|(entity_type, name)| {
+            let entity_type = EntityType::named(entity_type)?;
+            Ok((entity_type, name.map(|name| entity_type.canonical(name)).transpose()?))
+        }))?;
+        if parts.is_empty() { Err(QuotaError::EmptyEntity) } else { Ok(Self(parts)) }
+    }
+
+    /// Types and names as the protocol has them.
+    pub fn parts(&self) -> impl ExactSizeIterator<Item = (&str, Option<&str>)> {
+        self.0.iter().map(|(entity_type, name)| (entity_type.name(), name.as_deref()))
+    }
+
+    /// The part of this type, if there is one.
+    pub fn part(&self, entity_type: EntityType) -> Option<&Name> {
+        self.0.get(&entity_type)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_no_entity_is_refused_with_its_cause() {
+        let refused = |parts: &[(&str, Option<&str>)]| Entity::from_parts(parts.to_vec()).err();
+        assert_eq!(refused(&[]), Some(QuotaError::EmptyEntity));
+        assert_eq!(refused(&[("group", None)]), Some(QuotaError::UnknownType("group".into())));
+        assert_eq!(refused(&[("user", Some(""))]), Some(QuotaError::EmptyName(EntityType::User)));
+        assert_eq!(refused(&[("ip", None), ("user", None)]), Some(QuotaError::AddressCombined));
+        assert_eq!(refused(&[("ip", Some("a b"))]), Some(QuotaError::NotAnAddress("a b".into())));
+        assert_eq!(refused(&[("ip", None); 2]), Some(QuotaError::TypeTwice(EntityType::Ip)));
+        assert_eq!(refused(&[("client-id", None), ("user", Some("a"))]), None);
+    }
+
+    #[test]
+    fn an_address_is_one_entity_however_it_is_written() {
+        let ip = |name| Entity::from_parts([("ip", Some(name))]).unwrap();
+        assert_eq!(ip("0:0:0:0:0:0:0:1"), ip("::1"));
+        assert_eq!(ip("::ffff:192.0.2.1"), ip("192.0.2.1"));
+    }
+}

@@ -1,0 +1,114 @@
+//! [`Meters`]: a bounded number of meters, for any number of clients.
+
+use std::collections::HashMap;
+use std::hash::BuildHasher;
+
+use super::Owner;
+
+/// The most owners with a meter of their own.
+const MAX_METERS: usize = 20_000;
+/// Further owners share this many meters, by their user or address: who invents client ids then throttles mostly himself.
+const SHARED_METERS: u64 = 1024;
+
+/// Over how many windows of which length use is measured.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Windows {
+    count: u64,
+    size_ms: u64,
+}
+
+impl Windows {
+    /// At least one window, of at least a second.
+    pub const fn new(count: u32, seconds: u32) -> Self {
+        let count = if count == 0 { 1 } else { count as u64 };
+        Self { count, size_ms: if seconds == 0 { 1000 } else { seconds as u64 * 1000 } }
+    }
+
+    /// The length of one.
+    pub fn size_ms(self) -> u64 {
+        self.size_ms
+    }
+
+    /// The length of all but one: so much of a rate may be used at once.
+    pub fn burst_ms(self) -> u64 {
+        self.total_ms() - self.size_ms
+    }
+
+    pub(super) fn total_ms(self) -> u64 {
+        self.count.saturating_mul(self.size_ms)
+    }
+}
+
+/// What one owner has used.
+pub trait Meter: Default {
+    /// Whether a new meter would decide the same.
+    fn is_idle(&self, windows: Windows, now_ms: u64) -> bool;
+}
+
+/// The meters of one kind of quota.
+#[derive(Debug)]
+pub struct Meters<M> {
+    windows: Windows,
+    /// By a keyed hash of the owner: a long client id takes no more memory than a short one.
+    own: HashMap<u64, M>,
+    shared: HashMap<u64, M>,
+    expired_ms: u64,
+}
+
+impl<M: Meter> Meters<M> {
+    /// None yet.
+    pub fn new(windows: Windows) -> Self {
+        Self { windows, own: HashMap::new(), shared: HashMap::new(), expired_ms: 0 }
+    }
+
+    /// The windows that they measure over.
+    pub fn windows(&self) -> Windows {
+        self.windows
+    }
+
+    /// The meter of an owner. Once in all windows this drops the idle ones.
+    pub fn of(&mut self, owner: Owner<'_>, now_ms: u64) -> &mut M {
+        if now_ms.saturating_sub(self.expired_ms) >= self.windows.total_ms() {
+            self.expire(now_ms);
+        }
+        let key = self.own.hasher().hash_one(owner);
+        if self.own.len() < MAX_METERS || self.own.contains_key(&key) {
+            return self.own.entry(key).or_default();
+        }
+        let wider = if owner.user.is_some() { Owner { client_id: None, ..owner } } else { owner };
+        let key = self.own.hasher().hash_one(wider) % SHARED_METERS;
+        self.shared.entry(key).or_default()
+    }
+
+    fn expire(&mut self, now_ms: u64) {
+        self.expired_ms = now_ms;
+        for meters in [&mut self.own, &mut self.shared] {
+            meters.retain(|_, meter| !meter.is_idle(self.windows, now_ms));
+            meters.shrink_to(2 * meters.len());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::Rate;
+    use super::*;
+
+    #[test]
+    fn invented_client_ids_share_one_meter_beyond_the_bound_and_expire() {
+        let windows = Windows::new(11, 1);
+        let mut meters = Meters::<Rate>::new(windows);
+        fn owner(client_id: &str) -> Owner<'_> {
+            Owner { user: Some("u"), client_id: Some(client_id), ip: None }
+        }
+        for number in 0..MAX_METERS + 100 {
+            meters.of(owner(&number.to_string()), 0).record(1.0, windows, 0);
+        }
+        assert_eq!((meters.own.len(), meters.shared.len()), (MAX_METERS, 1));
+        assert_eq!(meters.of(owner("0"), 0).delay_ms(0.0, 1.0, windows, 0), 0);
+        assert_eq!(meters.of(owner("new"), 0).delay_ms(0.0, 1.0, windows, 0), 90_000);
+        meters.of(owner("1"), 5000).record(1.0, windows, 5000);
+        meters.of(owner("new"), 11_000);
+        assert_eq!((meters.own.len(), meters.shared.len()), (2, 0));
+    }
+}
