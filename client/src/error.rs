@@ -82,8 +82,18 @@ impl ClientError {
             Self::Config(_) => false,
             Self::Call(e) => e.is_retriable(),
             Self::Api(e) => e.code.is_retriable(),
-            Self::NoBroker { .. } | Self::UnknownBroker(_) | Self::NoLeader(_) => true,
+            Self::NoBroker { last, .. } => last.final_refusal().is_none(),
+            Self::UnknownBroker(_) | Self::NoLeader(_) => true,
             Self::Incomplete(_) => false,
+        }
+    }
+
+    /// Whether a login or a certificate was refused, by either side.
+    pub fn is_authentication(&self) -> bool {
+        match self {
+            Self::Call(error) => error.is_authentication(),
+            Self::NoBroker { last, .. } => last.is_authentication(),
+            _ => false,
         }
     }
 

@@ -63,6 +63,7 @@ pub use producer::{
     RecordMetadata, TransactionCause, TransactionConfig, TransactionError, TransactionalProducer,
     partition_for_key,
 };
+pub use transport::{ClientSecurity, Properties, SecurityProtocol, SettingsError};
 
 /// Future type of the traits that callers implement.
 pub use futures_util::future::BoxFuture;

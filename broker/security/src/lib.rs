@@ -3,6 +3,7 @@
 //! | module | what it decides |
 //! |---|---|
 //! | [`principal`] | the name by which a client is known |
+//! | [`mapping`] | which principal a certificate stands for |
 //! | [`acl`] | whether a principal may do an operation on a resource |
 //! | [`sasl`] | whether a client has proved its name |
 //! | [`quota`] | how long a client waits for what it has used |
@@ -12,6 +13,7 @@
 //! Invariant: no `Debug` or `Display` of this crate shows a password, key or token.
 
 pub mod acl;
+pub mod mapping;
 pub mod principal;
 pub mod quota;
 pub mod sasl;

@@ -2,6 +2,7 @@
 //!
 //! It must not know those crates. It is a dev-dependency only, and panics where a test cannot go on.
 
+pub mod certificates;
 mod watchdog;
 
 use std::net::SocketAddr;

@@ -17,7 +17,7 @@ use std::time::Duration;
 use parking_lot::RwLock;
 use protocol::Request;
 
-use crate::{Admin, ClientConfig, ClientError, Connection};
+use crate::{Admin, CallError, ClientConfig, ClientError, ClientSecurity, Connection};
 pub(crate) use coordinator::Coordinated;
 pub(crate) use metadata::{Leadership, Snapshot, TopicResults};
 pub use metadata::{Node, PartitionMetadata, TopicMetadata};
@@ -46,7 +46,15 @@ struct Shared {
 impl Client {
     /// A client that has not yet tried to connect.
     pub fn new(config: ClientConfig) -> Self {
-        let pool = Pool::new(&config);
+        Self::with_security(config, ClientSecurity::default())
+    }
+
+    /// As [`Client::new`], with TLS and a login as far as `security` has them.
+    ///
+    /// Until a broker has accepted the client, a refused login or certificate fails an operation at once. Afterwards it is tried again
+    /// like a broker that is down. [`ClientError::is_authentication`] is true of both.
+    pub fn with_security(config: ClientConfig, security: ClientSecurity) -> Self {
+        let pool = Pool::new(&config, security);
         Self {
             shared: Arc::new(Shared {
                 config,
@@ -62,6 +70,11 @@ impl Client {
     /// The configuration it was made with.
     pub fn config(&self) -> &ClientConfig {
         &self.shared.config
+    }
+
+    /// How it secures its connections.
+    pub fn security(&self) -> &ClientSecurity {
+        self.shared.pool.security()
     }
 
     /// Topics, configs, offsets, groups.
@@ -106,7 +119,8 @@ impl Client {
         for address in &addresses {
             match pool.get(address, Lane::SHARED).await {
                 Ok(connection) => return Ok(connection),
-                Err(e) => last = Some(e),
+                // A refusal says more than a broker that is down.
+                Err(e) => last = last.filter(CallError::is_authentication).or(Some(e)),
             }
         }
         match last {

@@ -2,13 +2,14 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
 
 use super::own_task;
 use crate::connection::ConnectionConfig;
-use crate::{CallError, ClientConfig, Connection};
+use crate::{CallError, ClientConfig, ClientSecurity, Connection};
 
 /// Keeps requests that wait at the broker apart from others: each lane has connections of its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -25,21 +26,58 @@ type Slot = Arc<tokio::sync::Mutex<Option<Connection>>>;
 
 #[derive(Debug)]
 pub(super) struct Pool {
-    config: ConnectionConfig,
+    opener: Arc<Opener>,
     slots: Mutex<HashMap<Key, Slot>>,
 }
 
+#[derive(Debug)]
+struct Opener {
+    config: ConnectionConfig,
+    security: ClientSecurity,
+    /// A broker has accepted this client.
+    has_worked: AtomicBool,
+    /// The last connection was refused, and that is in the log.
+    is_refused: AtomicBool,
+}
+
+impl Opener {
+    async fn open(&self, address: &str) -> Result<Connection, CallError> {
+        match Connection::open_secured(address, self.config.clone(), &self.security).await {
+            Ok(connection) => {
+                tracing::debug!(address, "connected");
+                self.has_worked.store(true, Ordering::Relaxed);
+                self.is_refused.store(false, Ordering::Relaxed);
+                Ok(connection)
+            }
+            Err(error) if error.is_authentication() && self.has_worked.load(Ordering::Relaxed) => {
+                if !self.is_refused.swap(true, Ordering::Relaxed) {
+                    tracing::warn!(%error, "the client goes on trying");
+                }
+                Err(error.passing())
+            }
+            Err(error) => Err(error),
+        }
+    }
+}
+
 impl Pool {
-    pub(super) fn new(config: &ClientConfig) -> Self {
-        Self {
+    pub(super) fn new(config: &ClientConfig, security: ClientSecurity) -> Self {
+        let opener = Opener {
             config: ConnectionConfig {
                 client_id: config.client_id.clone(),
                 connect_timeout: Duration::from_millis(config.connect_timeout_ms.into()),
                 request_timeout: config.request_timeout(),
                 max_response_bytes: config.max_response_bytes,
             },
-            slots: Mutex::default(),
-        }
+            security,
+            has_worked: AtomicBool::new(false),
+            is_refused: AtomicBool::new(false),
+        };
+        Self { opener: Arc::new(opener), slots: Mutex::default() }
+    }
+
+    pub(super) fn security(&self) -> &ClientSecurity {
+        &self.opener.security
     }
 
     /// The open connection to an address, or a new one.
@@ -48,15 +86,14 @@ impl Pool {
         if let Some(connection) = slot.try_lock().ok().and_then(|slot| open_in(slot.as_ref())) {
             return Ok(connection);
         }
-        let (address, config) = (address.to_owned(), self.config.clone());
+        let (address, opener) = (address.to_owned(), Arc::clone(&self.opener));
         own_task::run(async move {
             let mut slot = slot.lock().await;
             if let Some(connection) = open_in(slot.as_ref()) {
                 return Ok(connection);
             }
             *slot = None;
-            let connection = Connection::open(&address, config).await?;
-            tracing::debug!(address, "connected");
+            let connection = opener.open(&address).await?;
             *slot = Some(connection.clone());
             Ok(connection)
         })

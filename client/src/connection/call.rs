@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use protocol::{ApiKey, DecodeError, EncodeError, Request, frame};
-use tokio::sync::oneshot;
 
 use super::Connection;
 
@@ -64,6 +63,7 @@ impl CallError {
     /// Whether a new connection may help.
     pub fn is_retriable(&self) -> bool {
         matches!(self, Self::Connect { .. } | Self::Disconnected { .. } | Self::Timeout { .. })
+            && self.final_refusal().is_none()
     }
 
     /// Whether the request may have had its effect although no answer came.
@@ -110,11 +110,13 @@ impl Connection {
     ) -> Result<R::Response, CallError> {
         let frame = self.exchange(request, version, timeout).await?;
         let decoded = frame::decode_response::<R>(frame, version);
-        decoded.map(|(_, response)| response).map_err(|error| CallError::Decode {
+        let (_, response) = decoded.map_err(|error| CallError::Decode {
             address: self.shared.address.clone(),
             api: R::KEY,
             error,
-        })
+        })?;
+        self.shared.throttle.note(&response);
+        Ok(response)
     }
 
     /// The answer's frame, without its length.
@@ -127,25 +129,17 @@ impl Connection {
         let id = self.next_correlation();
         let client_id = Some(self.shared.config.client_id.as_str());
         let segments = frame::encode_request_segments(id, client_id, version, request)?;
-        let (sender, answer) = oneshot::channel();
-        {
-            let mut waiting = self.shared.waiting.lock();
-            if waiting.closed_because.is_some() {
-                drop(waiting);
-                return Err(self.shared.disconnected());
-            }
-            waiting.answers.insert(id, sender);
-        }
+        let answer = self.shared.await_answer(id)?;
         let exchange = async {
             if self.queue.send(segments).await.is_err() {
                 return None;
             }
             answer.await.ok()
         };
-        match tokio::time::timeout(timeout, exchange).await {
-            Ok(Some(frame)) => Ok(frame),
-            Ok(None) => Err(self.shared.disconnected()),
-            Err(_) => {
+        match self.shared.throttle.timeout(timeout, exchange).await {
+            Some(Some(frame)) => Ok(frame),
+            Some(None) => Err(self.shared.disconnected()),
+            None => {
                 // Answers come in order, so what is behind this one would be late as well.
                 self.shared.close("a request was not answered in time");
                 Err(CallError::Timeout {

@@ -5,12 +5,11 @@ use std::sync::Arc;
 
 use bytes::{Buf, Bytes, BytesMut};
 use protocol::Segment;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
-use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::sync::mpsc;
+use transport::{ConnectError, Stream};
 
-use super::Shared;
+use super::{Session, Shared, refusal};
 
 /// Bytes that a read asks for when no frame's length is known.
 const READ_BYTES: usize = 64 * 1024;
@@ -18,67 +17,73 @@ const READ_BYTES: usize = 64 * 1024;
 const GATHER_BYTES: usize = 64 * 1024;
 /// Bytes of a frame's length.
 const LENGTH_BYTES: usize = protocol::frame::LENGTH_BYTES;
+/// What a listener with TLS answers to plain bytes. No answer is so long.
+const TLS_ALERT: [u8; 3] = [0x15, 3, 3];
 
 /// Runs until the connection is closed, from whichever side.
 pub(super) async fn run(
-    stream: TcpStream,
+    stream: Stream,
+    session: Session,
     shared: Arc<Shared>,
     requests: mpsc::Receiver<Vec<Segment>>,
 ) {
-    let (read, write) = stream.into_split();
+    let (read, write) = tokio::io::split(stream);
     let closed = shared.closed.clone();
     let reason = tokio::select! {
         () = closed.cancelled() => "closed".to_owned(),
         error = read_answers(read, &shared) => error,
-        error = write_requests(write, requests) => error.to_string(),
+        ended = write_requests(write, session, &shared, requests) => {
+            ended.map_or_else(refusal::reason, |()| "closed".to_owned())
+        }
     };
     shared.close(&reason);
 }
 
 async fn write_requests(
-    mut socket: OwnedWriteHalf,
+    mut socket: WriteHalf<Stream>,
+    mut session: Session,
+    shared: &Shared,
     mut requests: mpsc::Receiver<Vec<Segment>>,
-) -> io::Error {
+) -> Result<(), ConnectError> {
     let mut gathered = BytesMut::new();
-    loop {
-        let Some(request) = requests.recv().await else {
-            return io::Error::other("closed");
-        };
+    while let Some(request) = requests.recv().await {
+        shared.throttle.wait().await;
+        session.renew_if_due(&mut socket, shared).await?;
         let mut next = Some(request);
+        let mut bytes = 0;
         while let Some(request) = next {
             for segment in request {
-                if let Err(e) = put(&mut socket, &mut gathered, segment).await {
-                    return e;
-                }
+                bytes += put(&mut socket, &mut gathered, segment).await?;
             }
-            next = if gathered.len() < GATHER_BYTES { requests.try_recv().ok() } else { None };
+            next = if bytes < GATHER_BYTES { requests.try_recv().ok() } else { None };
         }
-        if let Err(e) = socket.write_all_buf(&mut gathered).await {
-            return e;
-        }
+        socket.write_all_buf(&mut gathered).await?;
+        socket.flush().await?;
     }
+    Ok(())
 }
 
-/// Adds small segments to what is written together; writes large ones by themselves, without a copy.
+/// Adds small segments to what is written together; writes large ones by themselves, without a copy. Returns the length.
 async fn put(
-    socket: &mut OwnedWriteHalf,
+    socket: &mut WriteHalf<Stream>,
     gathered: &mut BytesMut,
     segment: Segment,
-) -> io::Result<()> {
+) -> io::Result<usize> {
     match segment {
         Segment::Bytes(bytes) if bytes.len() <= GATHER_BYTES / 4 => {
             gathered.extend_from_slice(&bytes);
-            Ok(())
+            Ok(bytes.len())
         }
         Segment::Bytes(bytes) => {
+            let length = bytes.len();
             let mut both = Buf::chain(gathered.split(), bytes);
-            socket.write_all_buf(&mut both).await
+            socket.write_all_buf(&mut both).await.map(|()| length)
         }
         Segment::File(_) => Err(io::Error::other("a request cannot hold a file")),
     }
 }
 
-async fn read_answers(mut socket: OwnedReadHalf, shared: &Shared) -> String {
+async fn read_answers(mut socket: ReadHalf<Stream>, shared: &Shared) -> String {
     let mut buffer = BytesMut::with_capacity(READ_BYTES);
     loop {
         let wanted = match take_frames(&mut buffer, shared) {
@@ -89,7 +94,7 @@ async fn read_answers(mut socket: OwnedReadHalf, shared: &Shared) -> String {
         match socket.read_buf(&mut buffer).await {
             Ok(0) => return "the broker closed it".to_owned(),
             Ok(_) => {}
-            Err(e) => return e.to_string(),
+            Err(e) => return refusal::reason(e),
         }
     }
 }
@@ -98,6 +103,9 @@ async fn read_answers(mut socket: OwnedReadHalf, shared: &Shared) -> String {
 fn take_frames(buffer: &mut BytesMut, shared: &Shared) -> Result<usize, String> {
     loop {
         let Some(length) = buffer.first_chunk::<LENGTH_BYTES>() else { return Ok(READ_BYTES) };
+        if length.starts_with(&TLS_ALERT) {
+            return Err("the listener speaks TLS; see security.protocol".to_owned());
+        }
         let length = i32::from_be_bytes(*length);
         let length = usize::try_from(length).map_err(|_| "a frame of negative length")?;
         if length > shared.config.max_response_bytes {

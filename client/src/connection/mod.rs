@@ -6,7 +6,9 @@
 
 mod call;
 mod io;
-mod socket;
+mod refusal;
+mod session;
+mod throttle;
 mod versions;
 
 use std::collections::HashMap;
@@ -19,8 +21,11 @@ use parking_lot::Mutex;
 use protocol::{ApiKey, Segment};
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::{CancellationToken, DropGuard};
+use transport::{ClientSecurity, Secured, socket};
 
 pub use call::CallError;
+use session::Session;
+use throttle::Throttle;
 pub(crate) use versions::Versions;
 
 /// Requests that may wait for the socket of one connection; callers beyond wait before they queue.
@@ -54,6 +59,7 @@ struct Shared {
     config: ConnectionConfig,
     correlation: AtomicI32,
     waiting: Mutex<Waiting>,
+    throttle: Throttle,
     closed: CancellationToken,
 }
 
@@ -75,6 +81,18 @@ impl Shared {
         self.closed.cancel();
     }
 
+    /// Where the answer with this correlation id will arrive.
+    fn await_answer(&self, id: i32) -> Result<oneshot::Receiver<Bytes>, CallError> {
+        let mut waiting = self.waiting.lock();
+        if waiting.closed_because.is_some() {
+            drop(waiting);
+            return Err(self.disconnected());
+        }
+        let (sender, answer) = oneshot::channel();
+        waiting.answers.insert(id, sender);
+        Ok(answer)
+    }
+
     fn disconnected(&self) -> CallError {
         let reason = self.waiting.lock().closed_because.clone();
         CallError::Disconnected {
@@ -87,9 +105,18 @@ impl Shared {
 impl Connection {
     /// Connects to `host:port` and agrees on versions.
     pub async fn open(address: &str, config: ConnectionConfig) -> Result<Self, CallError> {
+        Self::open_secured(address, config, &ClientSecurity::default()).await
+    }
+
+    /// As [`Connection::open`], with TLS and a login as far as `security` has them.
+    pub async fn open_secured(
+        address: &str,
+        config: ConnectionConfig,
+        security: &ClientSecurity,
+    ) -> Result<Self, CallError> {
         let limit = config.connect_timeout;
-        match tokio::time::timeout(limit, Self::open_now(address, config)).await {
-            Ok(result) => result,
+        match tokio::time::timeout(limit, Self::open_now(address, config, security)).await {
+            Ok(result) => result.map_err(CallError::while_connecting),
             Err(_) => Err(CallError::Connect {
                 address: address.to_owned(),
                 reason: format!("no answer within {} ms", limit.as_millis()),
@@ -97,22 +124,30 @@ impl Connection {
         }
     }
 
-    async fn open_now(address: &str, config: ConnectionConfig) -> Result<Self, CallError> {
-        let failed = |e: std::io::Error| CallError::Connect {
-            address: address.to_owned(),
-            reason: e.to_string(),
+    async fn open_now(
+        address: &str,
+        config: ConnectionConfig,
+        security: &ClientSecurity,
+    ) -> Result<Self, CallError> {
+        let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+        let secured = async {
+            security.secure(socket::connect(address, config.request_timeout).await?, host).await
         };
-        let stream = socket::connect(address, config.request_timeout).await.map_err(failed)?;
+        let Secured { stream, session_lifetime, .. } = secured.await.map_err(|error| {
+            CallError::Connect { address: address.to_owned(), reason: refusal::reason(error) }
+        })?;
+        let session = Session::new(security.clone(), session_lifetime);
         let closed = CancellationToken::new();
         let shared = Arc::new(Shared {
             address: address.to_owned(),
             config,
             correlation: AtomicI32::new(0),
             waiting: Mutex::new(Waiting { answers: HashMap::new(), closed_because: None }),
+            throttle: Throttle::default(),
             closed: closed.clone(),
         });
         let (queue, requests) = mpsc::channel(WRITE_QUEUE_REQUESTS);
-        tokio::spawn(io::run(stream, Arc::clone(&shared), requests));
+        tokio::spawn(io::run(stream, session, Arc::clone(&shared), requests));
         let mut connection = Self {
             shared,
             queue,

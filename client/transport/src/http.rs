@@ -4,6 +4,13 @@ use std::sync::Arc;
 
 use rustls::{ClientConfig, RootCertStore};
 
+use crate::{Properties, SettingsError};
+
+/// A client for `http://` addresses, and for `https://` with the `ssl.*` keys. It follows the changes of their files.
+pub fn client(properties: &Properties) -> Result<reqwest::ClientBuilder, SettingsError> {
+    crate::tls::client_config(properties).map(with_tls)
+}
+
 /// A client for `http://` addresses: it trusts no certificate.
 pub fn plain() -> reqwest::ClientBuilder {
     let provider = Arc::new(rustls::crypto::ring::default_provider());

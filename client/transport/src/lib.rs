@@ -2,7 +2,20 @@
 //!
 //! It must not know what the requests on a connection mean, other than those that log in.
 
+mod client_security;
+mod error;
 pub mod http;
+mod login;
 mod protocol_name;
+mod settings;
+pub mod socket;
+mod store;
+mod stream;
+pub mod tls;
 
+pub use client_security::{ClientSecurity, Secured};
+pub use error::ConnectError;
+pub use login::{LOGIN_CORRELATION_ID, LoginChannel};
 pub use protocol_name::SecurityProtocol;
+pub use settings::{Properties, SettingsError};
+pub use stream::Stream;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use super::SaslError;
-use super::scram::{self, Hash};
+use super::scram::{self, Hash, LastSalted};
 
 /// One login of a client.
 pub struct ClientExchange(State);
@@ -44,6 +44,15 @@ impl ClientExchange {
 
     /// Takes the server's last message (nothing at first) and returns the next one to send, or `None` when the login is complete.
     pub fn step(&mut self, from_server: &[u8]) -> Result<Option<Vec<u8>>, SaslError> {
+        self.step_with(from_server, &LastSalted::default())
+    }
+
+    /// As [`Self::step`], for a client that logs in again and again with one password and one mechanism.
+    pub fn step_with(
+        &mut self,
+        from_server: &[u8],
+        last: &LastSalted,
+    ) -> Result<Option<Vec<u8>>, SaslError> {
         let (next, message) = match std::mem::replace(&mut self.0, State::Ended) {
             State::Single(message) => (State::SingleSent, message),
             State::SingleSent if from_server.is_empty() => return Ok(None),
@@ -53,7 +62,7 @@ impl ClientExchange {
                 (State::ScramFirstSent(login), message)
             }
             State::ScramFirstSent(login) => {
-                let (signature, message) = login.final_message(from_server)?;
+                let (signature, message) = login.final_message(from_server, last)?;
                 (State::ScramFinalSent(signature), message)
             }
             State::ScramFinalSent(signature) => return signature.check(from_server).map(|()| None),

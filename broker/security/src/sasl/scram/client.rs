@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use subtle::ConstantTimeEq;
 
 use super::text::{attribute, decode, encode, escape, text};
-use super::{Credential, Hash, ITERATIONS, client_key, salted_password, xor};
+use super::{Credential, Hash, ITERATIONS, LastSalted, client_key, xor};
 use crate::sasl::SaslError;
 use crate::sasl::client::refusal;
 
@@ -43,6 +43,7 @@ impl Login {
     pub(in crate::sasl) fn final_message(
         self,
         challenge: &[u8],
+        last: &LastSalted,
     ) -> Result<(ServerSignature, Vec<u8>), SaslError> {
         let challenge = text(challenge)?;
         let mut attributes = challenge.split(',');
@@ -58,7 +59,7 @@ impl Login {
             return Err(SaslError::Iterations(iterations));
         }
         let hash = self.hash;
-        let salted = salted_password(hash, &self.password, &salt, iterations);
+        let salted = last.get(hash, &self.password, &salt, iterations);
         let keys = Credential::of_salted(hash, &salted, &salt, iterations);
         let unproved = format!("c=biws,r={nonce}");
         let signed = format!("{},{challenge},{unproved}", self.first);

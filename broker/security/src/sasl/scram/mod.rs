@@ -2,6 +2,7 @@
 
 pub(super) mod client;
 mod credential;
+mod last_salted;
 mod server;
 #[cfg(test)]
 mod tests;
@@ -15,6 +16,7 @@ use ring::{digest, hmac, pbkdf2};
 use super::Mechanism;
 
 pub use credential::Credential;
+pub use last_salted::LastSalted;
 pub use server::{Challenge, ClientFirst};
 
 /// How many iterations a stored credential can have.

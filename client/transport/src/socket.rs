@@ -4,7 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use socket2::{SockRef, TcpKeepalive};
-use tokio::net::TcpStream;
+use tokio::net::{TcpStream, ToSocketAddrs};
 
 /// A broker whose machine is gone closes nothing. A request that waits at the broker for minutes, as JoinGroup does, learns
 /// of it only by these probes: after 25 seconds, on Linux after [`unacknowledged`].
@@ -14,7 +14,10 @@ const KEEPALIVE: TcpKeepalive = TcpKeepalive::new()
     .with_retries(3);
 
 /// Connects to `host:port`. `request_timeout` is the longest wait for an answer.
-pub(super) async fn connect(address: &str, request_timeout: Duration) -> io::Result<TcpStream> {
+pub async fn connect(
+    address: impl ToSocketAddrs,
+    request_timeout: Duration,
+) -> io::Result<TcpStream> {
     let stream = TcpStream::connect(address).await?;
     stream.set_nodelay(true)?;
     let socket = SockRef::from(&stream);

@@ -1,0 +1,138 @@
+//! `ssl.principal.mapping.rules`: from the subject of a certificate to the name of a user.
+
+use std::str::FromStr;
+
+use regex::{Captures, Regex};
+
+/// Rules in Kafka's form: `RULE:pattern/replacement/[LU]` and `DEFAULT`, with commas between them. The first that matches counts.
+#[derive(Debug, Clone)]
+pub struct MappingRules(Vec<Rule>);
+
+/// A rule that cannot be used.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("rule {number}: {reason}")]
+pub struct MappingError {
+    number: usize,
+    reason: String,
+}
+
+#[derive(Debug, Clone)]
+enum Rule {
+    Default,
+    Replace { whole: Regex, pattern: Regex, replacement: String, case: Option<char> },
+}
+
+impl Default for MappingRules {
+    fn default() -> Self {
+        Self(vec![Rule::Default])
+    }
+}
+
+impl MappingRules {
+    /// The user's name for a distinguished name; `None` when no rule matches.
+    pub fn name_of(&self, subject: &str) -> Option<String> {
+        self.0.iter().find_map(|rule| rule.apply(subject))
+    }
+}
+
+impl FromStr for MappingRules {
+    type Err = MappingError;
+
+    fn from_str(mut text: &str) -> Result<Self, MappingError> {
+        let mut rules = Vec::new();
+        loop {
+            text = text.trim_start_matches(|c: char| c == ',' || c.is_whitespace());
+            if text.is_empty() {
+                return Ok(Self(rules));
+            }
+            let number = rules.len() + 1;
+            rules.push(Rule::take(&mut text).map_err(|reason| MappingError { number, reason })?);
+        }
+    }
+}
+
+impl Rule {
+    /// Reads the rule at the beginning of `text`, and leaves what follows it.
+    fn take(text: &mut &str) -> Result<Self, String> {
+        const FORM: &str = "write DEFAULT or RULE:pattern/replacement/, with L or U behind it";
+        let (rule, rest) = if let Some(rest) = text.strip_prefix("DEFAULT") {
+            (Self::Default, rest)
+        } else {
+            let (pattern, rest) = text.strip_prefix("RULE:").and_then(up_to_slash).ok_or(FORM)?;
+            let (replacement, rest) = up_to_slash(rest).ok_or(FORM)?;
+            let case = rest.chars().next().filter(|c| matches!(c, 'L' | 'U'));
+            let compile = |pattern: &str| Regex::new(pattern).map_err(|e| e.to_string());
+            let rule = Self::Replace {
+                pattern: compile(pattern)?,
+                whole: compile(&format!(r"\A(?:{pattern})\z"))?,
+                replacement: replacement.to_owned(),
+                case,
+            };
+            (rule, &rest[usize::from(case.is_some())..])
+        };
+        *text = rest.trim_start();
+        if text.is_empty() || text.starts_with(',') { Ok(rule) } else { Err(FORM.to_owned()) }
+    }
+
+    fn apply(&self, subject: &str) -> Option<String> {
+        let Self::Replace { whole, pattern, replacement, case } = self else {
+            return Some(subject.to_owned());
+        };
+        if !whole.is_match(subject) {
+            return None;
+        }
+        let name =
+            pattern.replace_all(subject, |groups: &Captures<'_>| expand(replacement, groups));
+        Some(match case {
+            Some('L') => name.to_lowercase(),
+            Some(_) => name.to_uppercase(),
+            None => name.into_owned(),
+        })
+    }
+}
+
+/// What is before and behind the first slash that no backslash escapes.
+fn up_to_slash(text: &str) -> Option<(&str, &str)> {
+    let mut escaped = false;
+    let at = text.find(|c| {
+        let ends = c == '/' && !escaped;
+        escaped = c == '\\' && !escaped;
+        ends
+    })?;
+    Some((&text[..at], &text[at + 1..]))
+}
+
+/// A replacement as Java reads it: `$1`, `${name}`, and a backslash before a plain character. A group that does not exist stays text.
+fn expand(replacement: &str, groups: &Captures<'_>) -> String {
+    let mut name = String::new();
+    let mut chars = replacement.chars();
+    while let Some(c) = chars.next() {
+        if c == '\\' {
+            name.extend(chars.next());
+        } else if c == '$'
+            && let Some((group, rest)) = reference(chars.as_str(), groups)
+        {
+            name.push_str(group);
+            chars = rest.chars();
+        } else {
+            name.push(c);
+        }
+    }
+    name
+}
+
+/// The group that `text` begins by naming, and the rest. A number has as many digits as still name a group.
+fn reference<'t, 'g>(text: &'t str, groups: &Captures<'g>) -> Option<(&'g str, &'t str)> {
+    if let Some((name, rest)) = text.strip_prefix('{').and_then(|text| text.split_once('}')) {
+        return Some((groups.name(name).map_or("", |group| group.as_str()), rest));
+    }
+    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
+    (1..=digits).rev().find_map(|length| {
+        let index = text[..length].parse().ok().filter(|index| *index < groups.len())?;
+        Some((groups.get(index).map_or("", |group| group.as_str()), &text[length..]))
+    })
+}
+
+#[cfg(test)]
+#[path = "mapping_tests.rs"]
+mod tests;

@@ -1,0 +1,73 @@
+//! A broker that enforces a quota answers at once and says how long to send nothing (KIP-219).
+
+use std::any::Any;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use protocol::messages;
+use tokio::time::Instant;
+
+/// The longest pause that a broker gets.
+const LONGEST: Duration = Duration::from_mins(5);
+
+/// When the last pause of a connection ends or ended.
+#[derive(Debug, Default)]
+pub(super) struct Throttle(Mutex<Option<Instant>>);
+
+impl Throttle {
+    /// Begins the pause that an answer asks for, if any.
+    pub(super) fn note(&self, answer: &dyn Any) {
+        if let Ok(ms @ 1..) = u64::try_from(throttle_time_ms(answer)) {
+            let mut end = self.0.lock();
+            *end = (*end).max(Some(Instant::now() + Duration::from_millis(ms).min(LONGEST)));
+        }
+    }
+
+    /// Waits until requests may be sent.
+    pub(super) async fn wait(&self) {
+        while let Some(end) = self.end_after(Duration::ZERO) {
+            tokio::time::sleep_until(end).await;
+        }
+    }
+
+    /// As `tokio::time::timeout`, but the time begins anew after a pause.
+    pub(super) async fn timeout<T>(
+        &self,
+        limit: Duration,
+        work: impl Future<Output = T>,
+    ) -> Option<T> {
+        let mut work = std::pin::pin!(work);
+        let mut left = limit;
+        loop {
+            match tokio::time::timeout(left, &mut work).await {
+                Ok(outcome) => return Some(outcome),
+                Err(_) => left = self.end_after(limit)? - Instant::now(),
+            }
+        }
+    }
+
+    /// This long after the end of the pause, if that is still to come.
+    fn end_after(&self, time: Duration) -> Option<Instant> {
+        self.0.lock().and_then(|end| end.checked_add(time)).filter(|at| *at > Instant::now())
+    }
+}
+
+/// Of the answers that producers and consumers get, and those that use up the quota of changes to topics.
+fn throttle_time_ms(answer: &dyn Any) -> i32 {
+    macro_rules! among {
+        ($($name:ident)*) => {$(
+            if let Some(answer) = answer.downcast_ref::<messages::$name>() {
+                return answer.throttle_time_ms;
+            }
+        )*};
+    }
+    among! {
+        ProduceResponse FetchResponse MetadataResponse ListOffsetsResponse OffsetForLeaderEpochResponse
+        FindCoordinatorResponse JoinGroupResponse SyncGroupResponse HeartbeatResponse
+        ConsumerGroupHeartbeatResponse StreamsGroupHeartbeatResponse OffsetCommitResponse OffsetFetchResponse
+        InitProducerIdResponse AddPartitionsToTxnResponse AddOffsetsToTxnResponse TxnOffsetCommitResponse EndTxnResponse
+        CreateTopicsResponse CreatePartitionsResponse DeleteTopicsResponse DescribeConfigsResponse
+        IncrementalAlterConfigsResponse
+    }
+    0
+}

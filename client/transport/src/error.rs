@@ -1,0 +1,92 @@
+//! [`ConnectError`]: why a client's connection could not be secured.
+
+use std::io;
+
+use protocol::ErrorCode;
+use rustls::{AlertDescription, CertificateError};
+
+/// Why TLS or the login failed. Make one from the error of the first read, too: with TLS 1.3 a client learns only then that
+/// its certificate was refused.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum ConnectError {
+    /// The connection ended, or the broker's answer makes no sense.
+    #[error("{0}")]
+    Io(io::Error),
+    /// One side refused the other's certificate or algorithms.
+    #[error("TLS failed: {0}")]
+    Tls(String),
+    /// The broker refused the login, or did not prove that it knows the password.
+    #[error("{}: {message}", code.name())]
+    Login {
+        /// Kafka's code.
+        code: ErrorCode,
+        /// The cause.
+        message: String,
+    },
+    /// There is no OAuth token to log in with.
+    #[error("no OAuth token: {reason}")]
+    Token {
+        /// The cause.
+        reason: String,
+        /// The endpoint refused, as opposed to not answering.
+        refused: bool,
+    },
+}
+
+impl ConnectError {
+    /// Whether another try fails too, until credentials or settings change on one side.
+    pub fn is_authentication(&self) -> bool {
+        match self {
+            Self::Io(_) => false,
+            Self::Tls(_) | Self::Login { .. } => true,
+            Self::Token { refused, .. } => *refused,
+        }
+    }
+
+    /// Says when a connection ended: a listener of another protocol just closes it.
+    pub(crate) fn during(self, step: &str) -> Self {
+        let Self::Io(error) = self else { return self };
+        let words = format!("{error} during {step} (is security.protocol that of the listener?)");
+        Self::Io(io::Error::new(error.kind(), words))
+    }
+}
+
+impl From<io::Error> for ConnectError {
+    fn from(error: io::Error) -> Self {
+        use rustls::Error::{AlertReceived, InvalidCertificate, PeerIncompatible};
+        let words = match error.get_ref().and_then(|inner| inner.downcast_ref()) {
+            Some(InvalidCertificate(CertificateError::UnknownIssuer)) => {
+                "no authority of the trust store has signed the broker's certificate".to_owned()
+            }
+            Some(InvalidCertificate(why)) => format!("the broker's certificate is refused: {why}"),
+            Some(PeerIncompatible(why)) => format!("nothing in common with the broker: {why:?}"),
+            Some(AlertReceived(alert)) => match meaning(*alert) {
+                Some(meaning) => format!("{meaning} ({alert:?})"),
+                None => return Self::Io(error),
+            },
+            _ => return Self::Io(error),
+        };
+        Self::Tls(words)
+    }
+}
+
+/// What an alert says, if it is a refusal.
+fn meaning(alert: AlertDescription) -> Option<&'static str> {
+    use AlertDescription as Alert;
+    Some(match alert {
+        Alert::CertificateRequired => "the broker wants a client certificate",
+        Alert::CertificateExpired => "the broker says that the client's certificate has expired",
+        Alert::UnknownCA => "the broker does not trust the authority of the client's certificate",
+        Alert::BadCertificate
+        | Alert::CertificateUnknown
+        | Alert::CertificateRevoked
+        | Alert::UnsupportedCertificate
+        | Alert::DecryptError
+        | Alert::AccessDenied => "the broker refused the client's certificate",
+        Alert::HandshakeFailure | Alert::ProtocolVersion | Alert::InsufficientSecurity => {
+            "the broker accepts none of the client's versions, cipher suites or certificates"
+        }
+        _ => return None,
+    })
+}

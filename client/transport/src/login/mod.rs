@@ -1,0 +1,137 @@
+//! A client's login by SASL.
+
+mod endpoint;
+mod token;
+mod wire;
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use bytes::Bytes;
+use protocol::ErrorCode;
+use ring::rand::SystemRandom;
+use security::sasl::scram::LastSalted;
+use security::sasl::{ClientExchange, Mechanism, jaas};
+
+use crate::settings::value;
+use crate::{ConnectError, Properties, SettingsError};
+use token::Tokens;
+pub use wire::{LOGIN_CORRELATION_ID, LoginChannel};
+
+const MECHANISM: &str = "sasl.mechanism";
+const JAAS: &str = "sasl.jaas.config";
+
+pub(crate) struct Login {
+    pub(crate) mechanism: Mechanism,
+    credentials: Credentials,
+    salted: Arc<LastSalted>,
+}
+
+enum Credentials {
+    Password { user: String, password: String, is_token: bool },
+    Bearer { tokens: Box<Tokens>, extensions: Properties },
+}
+
+impl Login {
+    pub(crate) fn new(properties: &Properties) -> Result<Self, SettingsError> {
+        let mechanism = mechanism(properties)?;
+        let entry = value(properties, JAAS).map(jaas::parse).transpose();
+        let entry = entry.map_err(|error| SettingsError::new(JAAS, error))?;
+        let options = entry.map(|entry| entry.options).unwrap_or_default();
+        let option = |name: &str| {
+            let missing =
+                || SettingsError::new(JAAS, format!("{mechanism} needs the option {name}"));
+            options.get(name).cloned().ok_or_else(missing)
+        };
+        let credentials = if mechanism == Mechanism::OauthBearer {
+            let extensions = options.iter().filter_map(|(name, value)| {
+                Some((name.strip_prefix("extension_")?.to_owned(), value.clone()))
+            });
+            let tokens = Box::new(Tokens::new(properties, &options)?);
+            Credentials::Bearer { tokens, extensions: extensions.collect() }
+        } else {
+            let is_token = option("tokenauth").is_ok_and(|is| is.eq_ignore_ascii_case("true"));
+            Credentials::Password {
+                user: option("username")?,
+                password: option("password")?,
+                is_token,
+            }
+        };
+        Ok(Self { mechanism, credentials, salted: Arc::default() })
+    }
+
+    /// Logs in, and returns how long the session lasts.
+    pub(crate) async fn run(
+        &self,
+        channel: &mut impl LoginChannel,
+    ) -> Result<Option<Duration>, ConnectError> {
+        let exchange = self.begin().await?;
+        let outcome = self.exchange(exchange, channel).await;
+        if let (Err(ConnectError::Login { .. }), Credentials::Bearer { tokens, .. }) =
+            (&outcome, &self.credentials)
+        {
+            tokens.refused().await;
+        }
+        outcome.map_err(|error| error.during("the SASL login"))
+    }
+
+    async fn begin(&self) -> Result<ClientExchange, ConnectError> {
+        Ok(match (&self.credentials, self.mechanism.scram_hash()) {
+            (Credentials::Bearer { tokens, extensions }, _) => {
+                ClientExchange::oauth_bearer(&tokens.current().await?, extensions)
+            }
+            (Credentials::Password { user, password, is_token }, Some(hash)) => {
+                ClientExchange::scram(hash, user, password, *is_token, &nonce()?)
+            }
+            (Credentials::Password { user, password, .. }, None) => {
+                ClientExchange::plain(user, password)
+            }
+        })
+    }
+
+    async fn exchange(
+        &self,
+        mut exchange: ClientExchange,
+        channel: &mut impl LoginChannel,
+    ) -> Result<Option<Duration>, ConnectError> {
+        wire::handshake(channel, self.mechanism).await?;
+        let (mut answer, mut lifetime) = (Bytes::new(), None);
+        loop {
+            // A step may hash the password thousands of times.
+            let salted = Arc::clone(&self.salted);
+            let step = move || (exchange.step_with(&answer, &salted), exchange);
+            let next;
+            (next, exchange) = tokio::task::spawn_blocking(step).await.map_err(io::Error::other)?;
+            let next = next.map_err(|error| ConnectError::Login {
+                code: ErrorCode::SASL_AUTHENTICATION_FAILED,
+                message: error.to_string(),
+            })?;
+            let Some(message) = next else { return Ok(lifetime) };
+            (answer, lifetime) = wire::authenticate(channel, message).await?;
+        }
+    }
+}
+
+fn mechanism(properties: &Properties) -> Result<Mechanism, SettingsError> {
+    let name = value(properties, MECHANISM);
+    name.and_then(Mechanism::named).ok_or_else(|| {
+        let problem = match name {
+            None => {
+                "it is missing, and Kafka's default, GSSAPI (Kerberos), is not supported".to_owned()
+            }
+            Some("GSSAPI") => "GSSAPI (Kerberos) is not supported".to_owned(),
+            Some(other) => format!("{other:?} is not known"),
+        };
+        let known = Mechanism::ALL.map(Mechanism::name).join(", ");
+        SettingsError::new(MECHANISM, format!("{problem}; use one of {known}"))
+    })
+}
+
+fn nonce() -> io::Result<String> {
+    let random = ring::rand::generate::<[u8; 24]>(&SystemRandom::new());
+    let random = random.map_err(|_| io::Error::other("the system gives no random numbers"))?;
+    Ok(URL_SAFE_NO_PAD.encode(random.expose()))
+}

@@ -1,0 +1,78 @@
+//! The two requests of a login.
+
+use std::io;
+use std::time::Duration;
+
+use bytes::Bytes;
+use protocol::messages::{SaslAuthenticateRequest, SaslHandshakeRequest};
+use protocol::{ErrorCode, Request, Str, frame};
+use security::sasl::Mechanism;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+use crate::{ConnectError, Stream};
+
+/// Of both requests; brokers have it since Kafka 2.2.
+const VERSION: i16 = 1;
+/// The longest answer, as Kafka's `sasl.server.max.receive.size`.
+const MAX_ANSWER_BYTES: usize = 512 * 1024;
+
+/// The correlation id of a login's requests.
+pub const LOGIN_CORRELATION_ID: i32 = -1;
+
+/// What carries the requests of a login.
+pub trait LoginChannel: Send {
+    /// Sends a frame with its length, and returns the answer's frame without its length.
+    fn round_trip(&mut self, request: Bytes) -> impl Future<Output = io::Result<Bytes>> + Send;
+}
+
+/// For a connection on which no other request waits for its answer.
+impl LoginChannel for Stream {
+    async fn round_trip(&mut self, request: Bytes) -> io::Result<Bytes> {
+        self.write_all(&request).await?;
+        self.flush().await?;
+        let length =
+            usize::try_from(self.read_i32().await?).ok().filter(|n| *n <= MAX_ANSWER_BYTES);
+        let mut answer =
+            vec![0; length.ok_or_else(|| io::Error::other("an answer that is too long"))?];
+        self.read_exact(&mut answer).await?;
+        Ok(answer.into())
+    }
+}
+
+pub(super) async fn handshake(
+    channel: &mut impl LoginChannel,
+    mechanism: Mechanism,
+) -> Result<(), ConnectError> {
+    let request = SaslHandshakeRequest { mechanism: Str::from_static(mechanism.name()) };
+    let answer = call(channel, &request).await?;
+    ErrorCode(answer.error_code).ok().map_err(|code| {
+        let enabled: Vec<_> = answer.mechanisms.iter().map(ToString::to_string).collect();
+        let message = if enabled.is_empty() {
+            "the listener has no SASL; see security.protocol".to_owned()
+        } else {
+            format!("sasl.mechanism is {mechanism}, and the listener has {}", enabled.join(", "))
+        };
+        ConnectError::Login { code, message }
+    })
+}
+
+/// The broker's next message, and the lifetime of the session.
+pub(super) async fn authenticate(
+    channel: &mut impl LoginChannel,
+    message: Vec<u8>,
+) -> Result<(Bytes, Option<Duration>), ConnectError> {
+    let answer = call(channel, &SaslAuthenticateRequest { auth_bytes: message.into() }).await?;
+    if let Err(code) = ErrorCode(answer.error_code).ok() {
+        let message =
+            answer.error_message.map_or_else(|| code.message().to_owned(), |m| m.to_string());
+        return Err(ConnectError::Login { code, message });
+    }
+    let lifetime = u64::try_from(answer.session_lifetime_ms).ok().filter(|ms| *ms > 0);
+    Ok((answer.auth_bytes, lifetime.map(Duration::from_millis)))
+}
+
+async fn call<R: Request>(channel: &mut impl LoginChannel, request: &R) -> io::Result<R::Response> {
+    let request = frame::encode_request(LOGIN_CORRELATION_ID, Some("vltava"), VERSION, request);
+    let answer = channel.round_trip(request.map_err(io::Error::other)?).await?;
+    Ok(frame::decode_response::<R>(answer, VERSION).map_err(io::Error::other)?.1)
+}

@@ -1,0 +1,124 @@
+//! Key and trust stores: PEM, PKCS#12 and JKS. As in Java, a store is recognised by its content, whatever its `type` key says.
+
+mod jks;
+mod pem;
+mod pkcs12;
+mod source;
+
+use std::sync::Arc;
+
+use rustls::crypto::ring::sign::any_supported_type;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::sign::CertifiedKey;
+
+use crate::settings::{Properties, SettingsError, value};
+pub(crate) use source::{Source, read_limited};
+
+const KEY_STORE: &str = "ssl.keystore.location";
+const TRUST_STORE: &str = "ssl.truststore.location";
+// librdkafka's names for PEM files of their own, as a Secret of Kubernetes has them.
+const KEY_FILE: &str = "ssl.key.location";
+const CHAIN_FILE: &str = "ssl.certificate.location";
+const AUTHORITY_FILE: &str = "ssl.ca.location";
+const CHAIN: &str = "ssl.keystore.certificate.chain";
+
+/// The keys whose values are files.
+pub(crate) const FILE_KEYS: [&str; 5] =
+    [KEY_STORE, TRUST_STORE, KEY_FILE, CHAIN_FILE, AUTHORITY_FILE];
+
+type Certificates = Vec<CertificateDer<'static>>;
+
+/// What a store holds.
+#[derive(Default)]
+struct Contents {
+    /// The first key.
+    key: Option<PrivateKeyDer<'static>>,
+    /// The key's certificate, then those that signed it.
+    chain: Certificates,
+    trusted: Certificates,
+}
+
+/// What opens a store.
+#[derive(Clone, Copy)]
+struct Passwords<'a> {
+    store: Option<&'a str>,
+    key: Option<&'a str>,
+    /// Keys are left encrypted in a trust store.
+    wants_key: bool,
+}
+
+/// Why a store cannot be read.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+enum StoreError {
+    #[error("it is neither PEM nor PKCS#12 nor JKS")]
+    UnknownFormat,
+    #[error("the store's password is wrong or missing, or the file is damaged")]
+    StorePassword,
+    #[error("its key is encrypted, and ssl.key.password is wrong or missing")]
+    KeyPassword,
+    #[error(
+        "its key is encrypted in an old way; convert it with `openssl pkcs8 -topk8 -v2 aes256`"
+    )]
+    OldEncryption,
+    #[error("it cannot be read as {0}: {1}")]
+    Malformed(&'static str, String),
+}
+
+/// The key and the certificates that this side shows, if it has any.
+pub(crate) fn own_key(properties: &Properties) -> Result<Option<Arc<CertifiedKey>>, SettingsError> {
+    let key = Source::one_of(properties, "ssl.keystore.key", &[KEY_STORE, KEY_FILE])?;
+    let chain = Source::one_of(properties, CHAIN, &[CHAIN_FILE])?;
+    let Some(source) = key else {
+        return chain.map_or(Ok(None), |chain| Err(chain.error("no key is given for it")));
+    };
+    let store = value(properties, "ssl.keystore.password");
+    let passwords =
+        Passwords { store, key: value(properties, "ssl.key.password"), wants_key: true };
+    let mut contents = open(&source, passwords)?;
+    if let Some(chain) = &chain {
+        contents.chain = open(chain, Passwords { wants_key: false, ..passwords })?.chain;
+    }
+    let key = contents.key.ok_or_else(|| source.error("it holds no private key"))?;
+    if contents.chain.is_empty() {
+        return Err(chain.unwrap_or(source).error("there is no certificate for the key"));
+    }
+    let kinds = "its key is not RSA of 2048 to 4096 bits, EC of P-256 or P-384, or Ed25519";
+    let key = any_supported_type(&key).map_err(|_| source.error(kinds))?;
+    let certified = CertifiedKey::new(contents.chain, key);
+    match certified.keys_match() {
+        Ok(()) => Ok(Some(Arc::new(certified))),
+        Err(rustls::Error::InconsistentKeys(_)) => {
+            Err(source.error("the key does not belong to the first certificate"))
+        }
+        Err(error) => {
+            Err(source.error(format!("the certificate must be of X.509 version 3: {error}")))
+        }
+    }
+}
+
+/// The certificates of the trust store, if there is one.
+pub(crate) fn trusted(
+    properties: &Properties,
+) -> Result<Option<(Source<'_>, Certificates)>, SettingsError> {
+    let files = [TRUST_STORE, AUTHORITY_FILE];
+    let Some(source) = Source::one_of(properties, "ssl.truststore.certificates", &files)? else {
+        return Ok(None);
+    };
+    let store = value(properties, "ssl.truststore.password");
+    let contents = open(&source, Passwords { store, key: None, wants_key: false })?;
+    Ok(Some((source, contents.trusted)))
+}
+
+fn open(source: &Source<'_>, passwords: Passwords<'_>) -> Result<Contents, SettingsError> {
+    let bytes = source.read()?;
+    let contents = if bytes.starts_with(&jks::MAGIC) {
+        jks::read(&bytes, passwords)
+    } else if bytes.windows(pem::BEGIN.len()).any(|window| window == pem::BEGIN.as_bytes()) {
+        pem::read(&String::from_utf8_lossy(&bytes), passwords)
+    } else if bytes.first() == Some(&pkcs12::SEQUENCE) {
+        pkcs12::read(&bytes, passwords)
+    } else {
+        Err(StoreError::UnknownFormat)
+    };
+    contents.map_err(|error| source.error(error))
+}

@@ -1,0 +1,62 @@
+//! [`Source`]: where a store is, in a value or in a file.
+
+use std::fmt::Display;
+use std::fs::File;
+use std::io::{self, Read};
+
+use crate::settings::{Properties, SettingsError, value};
+
+/// The longest file that is read.
+const MAX_FILE_BYTES: u64 = 4 << 20;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Source<'a> {
+    key: &'static str,
+    value: &'a str,
+    is_file: bool,
+}
+
+impl<'a> Source<'a> {
+    /// The one that is given among a key with the text itself and keys with a file's name.
+    pub(super) fn one_of(
+        properties: &'a Properties,
+        inline: &'static str,
+        files: &[&'static str],
+    ) -> Result<Option<Self>, SettingsError> {
+        let keys = files.iter().copied().chain([inline]);
+        let mut given = keys.filter_map(|key| {
+            Some(Self { key, value: value(properties, key)?, is_file: key != inline })
+        });
+        match (given.next(), given.next()) {
+            (Some(first), Some(second)) => {
+                Err(SettingsError::new(first.key, format!("give either it or {}", second.key)))
+            }
+            (first, _) => Ok(first),
+        }
+    }
+
+    pub(super) fn read(&self) -> Result<Vec<u8>, SettingsError> {
+        if self.is_file {
+            read_limited(self.value).map_err(|error| self.error(error))
+        } else {
+            Ok(self.value.into())
+        }
+    }
+
+    /// An error that names the key and the file. PEM that was put in the place of a file's name is not shown.
+    pub(crate) fn error(&self, reason: impl Display) -> SettingsError {
+        if self.is_file && !self.value.contains(super::pem::BEGIN) {
+            SettingsError::new(self.key, format!("{}: {reason}", self.value))
+        } else {
+            SettingsError::new(self.key, reason)
+        }
+    }
+}
+
+/// The content of a file of keys, certificates or a token.
+pub(crate) fn read_limited(path: &str) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    let mut file = File::open(path)?.take(MAX_FILE_BYTES);
+    file.read_to_end(&mut bytes)?;
+    if file.limit() == 0 { Err(io::ErrorKind::FileTooLarge.into()) } else { Ok(bytes) }
+}

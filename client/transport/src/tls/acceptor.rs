@@ -1,0 +1,155 @@
+//! [`Acceptor`]: the server's side of a TLS handshake.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rustls::ServerConfig;
+use rustls::crypto::ring::default_provider;
+use rustls::server::danger::ClientCertVerifier;
+use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
+use rustls::sign::SingleCertAndKey;
+use security::Principal;
+use security::mapping::MappingRules;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio_rustls::TlsAcceptor;
+
+use super::reloading::Reloading;
+use super::trust::Trust;
+use super::verifier::OfClients;
+use super::{ReadAhead, algorithms, subject};
+use crate::settings::{Properties, SettingsError, flag, value};
+use crate::{Stream, store};
+
+const CLIENT_AUTH: &str = "ssl.client.auth";
+const RULES: &str = "ssl.principal.mapping.rules";
+/// The first byte of a TLS handshake. A Kafka request that began with it would be longer than 369 MB.
+const HANDSHAKE_RECORD: u8 = 0x16;
+/// How long, and for how many bytes, a refused client is still read.
+const LINGER: (Duration, u64) = (Duration::from_millis(250), 64 * 1024);
+
+/// Accepts TLS connections. Clones share the certificates, which are read again when their files change.
+#[derive(Debug, Clone)]
+pub struct Acceptor {
+    config: Arc<Reloading<ServerConfig>>,
+    rules: Arc<MappingRules>,
+    allows_plaintext: bool,
+}
+
+/// A connection after its handshake.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Accepted {
+    /// Plain only with `ssl.allow.plaintext=true`.
+    pub stream: Stream,
+    /// Whom the client's certificate stands for, if it showed one.
+    pub principal: Option<Principal>,
+}
+
+/// Why a connection was not accepted.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum HandshakeError {
+    /// The connection ended, as that of a probe does.
+    #[error("the connection ended during the TLS handshake: {0}")]
+    Io(#[from] io::Error),
+    /// One side refused the other's certificate or algorithms, or the client does not speak TLS.
+    #[error("the TLS handshake failed: {0}")]
+    Refused(String),
+    /// The certificate is trusted, but stands for nobody.
+    #[error("no rule of ssl.principal.mapping.rules matches {0:?}")]
+    NoRule(String),
+}
+
+impl Acceptor {
+    /// Reads the `ssl.*` keys and the stores that they name.
+    pub fn new(properties: &Properties) -> Result<Self, SettingsError> {
+        let rules = value(properties, RULES).unwrap_or("DEFAULT").parse::<MappingRules>();
+        Ok(Self {
+            config: Arc::new(Reloading::new(properties, server_config)?),
+            rules: Arc::new(rules.map_err(|error| SettingsError::new(RULES, error))?),
+            allows_plaintext: flag(properties, "ssl.allow.plaintext")?,
+        })
+    }
+
+    /// Whether it also accepts connections without TLS.
+    pub fn allows_plaintext(&self) -> bool {
+        self.allows_plaintext
+    }
+
+    /// Does the handshake. The caller limits the time.
+    pub async fn accept(&self, socket: TcpStream) -> Result<Accepted, HandshakeError> {
+        // Also without plaintext: a connection that stays silent takes no memory for TLS.
+        let mut first = [0];
+        if socket.peek(&mut first).await? == 0 {
+            return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
+        }
+        if first != [HANDSHAKE_RECORD] && self.allows_plaintext {
+            return Ok(Accepted { stream: socket.into(), principal: None });
+        }
+        // Boxed, so that the caller's task does not keep the room for it.
+        Box::pin(self.handshake(ReadAhead::new(socket))).await
+    }
+
+    async fn handshake(&self, socket: ReadAhead) -> Result<Accepted, HandshakeError> {
+        let accepting = TlsAcceptor::from(self.config.get()).accept(socket).into_fallible();
+        let stream = match accepting.await {
+            Ok(stream) => stream,
+            Err((error, socket)) if error.kind() == io::ErrorKind::InvalidData => {
+                linger(socket).await;
+                return Err(HandshakeError::Refused(error.to_string()));
+            }
+            Err((error, _)) => return Err(error.into()),
+        };
+        let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
+        let principal = certificate.map(|der| self.principal_of(der)).transpose()?;
+        Ok(Accepted { stream: Stream::encrypted(stream.into()), principal })
+    }
+
+    fn principal_of(&self, certificate: &[u8]) -> Result<Principal, HandshakeError> {
+        let unreadable =
+            || HandshakeError::Refused("the client's subject cannot be read".to_owned());
+        let subject = subject::distinguished_name(certificate).ok_or_else(unreadable)?;
+        let name = self.rules.name_of(&subject).ok_or(HandshakeError::NoRule(subject))?;
+        Ok(Principal::user(&name))
+    }
+}
+
+/// Closing a socket with unread bytes resets it, and the client may then miss the alert that says why it was refused.
+async fn linger(mut socket: ReadAhead) {
+    let drain = async {
+        socket.shutdown().await?;
+        tokio::io::copy(&mut socket.take(LINGER.1), &mut tokio::io::sink()).await
+    };
+    let _ = tokio::time::timeout(LINGER.0, drain).await;
+}
+
+fn server_config(properties: &Properties) -> Result<ServerConfig, SettingsError> {
+    let missing = "a listener with TLS needs a key store, or ssl.keystore.key and its chain";
+    let key = store::own_key(properties)?;
+    let key = key.ok_or_else(|| SettingsError::new("ssl.keystore.location", missing))?;
+    let mut config = algorithms::choose(properties, ServerConfig::builder_with_provider)?
+        .with_client_cert_verifier(client_verifier(properties)?)
+        .with_cert_resolver(Arc::new(SingleCertAndKey::from(key)));
+    config.ignore_client_order = true;
+    // No session is resumed: each connection shows a certificate that is valid now.
+    config.session_storage = Arc::new(NoServerSessionStorage {});
+    config.send_tls13_tickets = 0;
+    Ok(config)
+}
+
+fn client_verifier(properties: &Properties) -> Result<Arc<dyn ClientCertVerifier>, SettingsError> {
+    let wrong = |reason: &str| SettingsError::new(CLIENT_AUTH, reason);
+    let required = match &*value(properties, CLIENT_AUTH).unwrap_or("none").to_ascii_lowercase() {
+        "none" => return Ok(WebPkiClientVerifier::no_client_auth()),
+        "requested" => false,
+        "required" => true,
+        _ => return Err(wrong("write required, requested or none")),
+    };
+    let trust = Trust::load(properties)?;
+    let (roots, provider) = (Arc::clone(trust.roots()), Arc::new(default_provider()));
+    let by_authority = WebPkiClientVerifier::builder_with_provider(roots, provider).build();
+    let by_authority = by_authority.map_err(|error| wrong(&error.to_string()))?;
+    Ok(Arc::new(OfClients { trust, by_authority, required }))
+}

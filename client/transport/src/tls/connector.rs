@@ -1,0 +1,65 @@
+//! The client's side of a TLS handshake.
+
+use std::sync::Arc;
+
+use rustls::client::{ResolvesClientCert, Resumption};
+use rustls::pki_types::ServerName;
+use rustls::sign::CertifiedKey;
+use rustls::{ClientConfig, SignatureScheme};
+use tokio::net::TcpStream;
+use tokio_rustls::TlsConnector;
+
+use super::reloading::Reloading;
+use super::trust::Trust;
+use super::verifier::OfServers;
+use super::{ReadAhead, algorithms};
+use crate::settings::{Properties, SettingsError};
+use crate::{ConnectError, Stream, store};
+
+const HOST_CHECK: &str = "ssl.endpoint.identification.algorithm";
+
+/// A configuration that follows the changes of its files by itself.
+pub(crate) fn client_config(properties: &Properties) -> Result<ClientConfig, SettingsError> {
+    let checks_host = match properties.get(HOST_CHECK).map_or("https", |name| name.trim()) {
+        "" => false,
+        name if name.eq_ignore_ascii_case("https") => true,
+        name => {
+            return Err(SettingsError::new(HOST_CHECK, format!("{name:?} is not https or empty")));
+        }
+    };
+    let verifier = OfServers { trust: Reloading::new(properties, Trust::load)?, checks_host };
+    let mut config = algorithms::choose(properties, ClientConfig::builder_with_provider)?
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(verifier))
+        .with_client_cert_resolver(Arc::new(OwnKey(Reloading::new(properties, store::own_key)?)));
+    // A resumed session would keep the certificates of the one before.
+    config.resumption = Resumption::disabled();
+    Ok(config)
+}
+
+pub(crate) async fn connect(
+    config: &Arc<ClientConfig>,
+    socket: TcpStream,
+    host: &str,
+) -> Result<Stream, ConnectError> {
+    let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned())
+        .map_err(|_| ConnectError::Tls(format!("no certificate can be for the host {host:?}")))?;
+    let connecting = TlsConnector::from(Arc::clone(config)).connect(name, ReadAhead::new(socket));
+    match Box::pin(connecting).await {
+        Ok(stream) => Ok(Stream::encrypted(stream.into())),
+        Err(error) => Err(ConnectError::from(error).during("the TLS handshake")),
+    }
+}
+
+#[derive(Debug)]
+struct OwnKey(Reloading<Option<Arc<CertifiedKey>>>);
+
+impl ResolvesClientCert for OwnKey {
+    fn resolve(&self, _: &[&[u8]], _: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
+        Option::clone(&self.0.get())
+    }
+
+    fn has_certs(&self) -> bool {
+        self.0.get().is_some()
+    }
+}

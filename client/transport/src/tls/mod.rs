@@ -1,0 +1,14 @@
+//! TLS 1.2 and 1.3, configured by Kafka's `ssl.*` keys.
+
+mod acceptor;
+mod algorithms;
+mod connector;
+mod read_ahead;
+mod reloading;
+mod subject;
+mod trust;
+mod verifier;
+
+pub use acceptor::{Accepted, Acceptor, HandshakeError};
+pub(crate) use connector::{client_config, connect};
+pub(crate) use read_ahead::ReadAhead;

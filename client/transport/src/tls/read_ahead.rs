@@ -1,0 +1,90 @@
+//! [`ReadAhead`]: rustls asks for 4 kB at a time; this saves it a system call for each.
+
+use std::io::{self, IoSlice};
+use std::pin::{Pin, pin};
+use std::task::{Context, Poll, ready};
+
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
+use tokio::net::TcpStream;
+
+/// Bytes that one system call may read.
+const AHEAD_BYTES: usize = 128 * 1024;
+
+/// A socket that is read in large pieces while much arrives. It holds no buffer while it waits.
+#[derive(Debug)]
+pub(crate) struct ReadAhead {
+    socket: TcpStream,
+    buffer: Vec<u8>,
+    /// How much of the buffer was handed on.
+    taken: usize,
+    /// The last read of the socket got all that it asked for.
+    more_expected: bool,
+}
+
+impl ReadAhead {
+    pub(super) fn new(socket: TcpStream) -> Self {
+        Self { socket, buffer: Vec::new(), taken: 0, more_expected: false }
+    }
+
+    pub(crate) fn socket(&self) -> &TcpStream {
+        &self.socket
+    }
+}
+
+impl AsyncRead for ReadAhead {
+    fn poll_read(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        out: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        let this = self.get_mut();
+        if this.buffer.is_empty() {
+            if !std::mem::take(&mut this.more_expected) {
+                ready!(Pin::new(&mut this.socket).poll_read(cx, out))?;
+                this.more_expected = out.remaining() == 0;
+                return Poll::Ready(Ok(()));
+            }
+            let mut buffer = Vec::with_capacity(AHEAD_BYTES);
+            let read = ready!(pin!(this.socket.read_buf(&mut buffer)).poll(cx))?;
+            (this.buffer, this.more_expected) = (buffer, read >= AHEAD_BYTES);
+        }
+        let left = &this.buffer[this.taken..];
+        let length = left.len().min(out.remaining());
+        out.put_slice(&left[..length]);
+        this.taken += length;
+        if this.taken == this.buffer.len() {
+            (this.buffer, this.taken) = (Vec::new(), 0);
+        }
+        Poll::Ready(Ok(()))
+    }
+}
+
+impl AsyncWrite for ReadAhead {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buf: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.socket).poll_write(cx, buf)
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bufs: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.socket).poll_write_vectored(cx, bufs)
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        true
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.socket).poll_flush(cx)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.socket).poll_shutdown(cx)
+    }
+}

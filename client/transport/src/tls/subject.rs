@@ -1,0 +1,92 @@
+//! The names in a certificate, as Java sees them.
+
+use x509_parser::asn1_rs::{Any, Tag, ToDer};
+use x509_parser::extensions::GeneralName;
+use x509_parser::parse_x509_certificate;
+use x509_parser::x509::AttributeTypeAndValue;
+
+/// The attributes that RFC 2253 has a word for.
+const KEYWORDS: [(&str, &str); 9] = [
+    ("2.5.4.3", "CN"),
+    ("2.5.4.6", "C"),
+    ("2.5.4.7", "L"),
+    ("2.5.4.8", "ST"),
+    ("2.5.4.9", "STREET"),
+    ("2.5.4.10", "O"),
+    ("2.5.4.11", "OU"),
+    ("0.9.2342.19200300.100.1.1", "UID"),
+    ("0.9.2342.19200300.100.1.25", "DC"),
+];
+
+/// The subject in the form of RFC 2253, as `X500Principal.getName()` writes it.
+pub(super) fn distinguished_name(certificate: &[u8]) -> Option<String> {
+    let (_, certificate) = parse_x509_certificate(certificate).ok()?;
+    let mut parts = Vec::new();
+    for part in certificate.subject().iter() {
+        parts.push(part.iter().map(attribute).collect::<Option<Vec<_>>>()?.join("+"));
+    }
+    parts.reverse();
+    Some(parts.join(","))
+}
+
+/// Whether the certificate has no DNS names and its common name is this host, which Java accepts in their place.
+pub(super) fn common_name_is(certificate: &[u8], host: &str) -> bool {
+    let Ok((_, certificate)) = parse_x509_certificate(certificate) else { return false };
+    let Ok(others) = certificate.subject_alternative_name() else { return false };
+    let is_dns = |name: &GeneralName<'_>| matches!(name, GeneralName::DNSName(_));
+    if others.is_some_and(|others| others.value.general_names.iter().any(is_dns)) {
+        return false;
+    }
+    let name = certificate.subject().iter_common_name().last();
+    name.and_then(|name| text(name.attr_value())).is_some_and(|name| {
+        match name.strip_prefix("*.").zip(host.split_once('.')) {
+            Some((domain, (_, ours))) => domain.eq_ignore_ascii_case(ours),
+            None => name.eq_ignore_ascii_case(host),
+        }
+    })
+}
+
+fn attribute(attribute: &AttributeTypeAndValue<'_>) -> Option<String> {
+    let oid = attribute.attr_type().to_id_string();
+    let keyword = KEYWORDS.iter().find(|(known, _)| *known == oid).map(|(_, keyword)| *keyword);
+    let value = match keyword.and(text(attribute.attr_value())) {
+        Some(text) => escaped(&text),
+        None => {
+            let der = attribute.attr_value().to_der_vec().ok()?;
+            der.iter().fold("#".to_owned(), |hex, byte| hex + &format!("{byte:02x}"))
+        }
+    };
+    Some(format!("{}={value}", keyword.unwrap_or(&oid)))
+}
+
+fn text(value: &Any<'_>) -> Option<String> {
+    match value.tag() {
+        Tag::Utf8String | Tag::PrintableString | Tag::Ia5String | Tag::GeneralString => {
+            String::from_utf8(value.data.to_vec()).ok()
+        }
+        Tag::T61String => Some(value.data.iter().copied().map(char::from).collect()),
+        Tag::BmpString => {
+            let units = value.data.as_chunks().0.iter().copied().map(u16::from_be_bytes);
+            char::decode_utf16(units).collect::<Result<_, _>>().ok()
+        }
+        _ => None,
+    }
+}
+
+fn escaped(text: &str) -> String {
+    const BLANKS: [char; 2] = [' ', '\r'];
+    let inner =
+        text.len() - text.trim_start_matches(BLANKS).len()..text.trim_end_matches(BLANKS).len();
+    let mut escaped = String::new();
+    for (at, c) in text.char_indices() {
+        if c == '\0' {
+            escaped.push_str("\\00");
+            continue;
+        }
+        if ",=+<>#;\"\\".contains(c) || !inner.contains(&at) {
+            escaped.push('\\');
+        }
+        escaped.push(c);
+    }
+    escaped
+}

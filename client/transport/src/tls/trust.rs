@@ -1,0 +1,70 @@
+//! [`Trust`]: whose certificates are accepted.
+
+use std::sync::{Arc, LazyLock};
+
+use rustls::pki_types::{CertificateDer, UnixTime};
+use rustls::{CertificateError, RootCertStore};
+
+use crate::settings::{Properties, SettingsError};
+use crate::store;
+
+/// The system's authorities; Mozilla's where the system has none, as in an image without files.
+static SYSTEM: LazyLock<Arc<RootCertStore>> = LazyLock::new(|| {
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+    if roots.is_empty() {
+        roots.extend(webpki_roots::TLS_SERVER_ROOTS.iter().cloned());
+    }
+    Arc::new(roots)
+});
+
+#[derive(Debug, Default)]
+pub(super) struct Trust {
+    /// `None` without a trust store.
+    roots: Option<Arc<RootCertStore>>,
+    certificates: Vec<CertificateDer<'static>>,
+}
+
+impl Trust {
+    pub(super) fn load(properties: &Properties) -> Result<Self, SettingsError> {
+        let Some((source, certificates)) = store::trusted(properties)? else {
+            return Ok(Self::default());
+        };
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(certificates.iter().cloned());
+        if roots.is_empty() {
+            return Err(source.error("it holds no certificate that can be read"));
+        }
+        Ok(Self { roots: Some(Arc::new(roots)), certificates })
+    }
+
+    /// Whether there is a trust store, and not the system's authorities.
+    pub(super) fn is_configured(&self) -> bool {
+        self.roots.is_some()
+    }
+
+    pub(super) fn roots(&self) -> &Arc<RootCertStore> {
+        self.roots.as_ref().unwrap_or_else(|| &SYSTEM)
+    }
+
+    /// Whether the trust store holds this very certificate. As in Java it then needs no authority; but it must not have expired.
+    pub(super) fn holds(
+        &self,
+        certificate: &CertificateDer<'_>,
+        now: UnixTime,
+    ) -> Result<bool, CertificateError> {
+        if !self.certificates.iter().any(|held| held.as_ref() == certificate.as_ref()) {
+            return Ok(false);
+        }
+        let parsed = x509_parser::parse_x509_certificate(certificate);
+        let (_, parsed) = parsed.map_err(|_| CertificateError::BadEncoding)?;
+        let now = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
+        if now < parsed.validity().not_before.timestamp() {
+            Err(CertificateError::NotValidYet)
+        } else if now > parsed.validity().not_after.timestamp() {
+            Err(CertificateError::Expired)
+        } else {
+            Ok(true)
+        }
+    }
+}

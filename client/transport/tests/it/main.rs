@@ -1,0 +1,8 @@
+//! Both sides of connections on the loopback address.
+
+// The crate `broker-testing` would have these tests wait for the broker to compile.
+#[allow(dead_code, unreachable_pub, reason = "it is the public module of another crate")]
+#[path = "../../../../broker/testing/src/certificates.rs"]
+mod certificates;
+mod handshakes;
+mod pair;

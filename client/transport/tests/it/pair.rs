@@ -1,0 +1,61 @@
+//! A client and a server that meet.
+
+use std::time::Duration;
+
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+use transport::tls::{Acceptor, HandshakeError};
+use transport::{ClientSecurity, ConnectError, Properties};
+
+use crate::certificates::with;
+
+pub(crate) async fn in_time<T>(future: impl Future<Output = T>) -> T {
+    tokio::time::timeout(Duration::from_secs(60), future).await.expect("it ends")
+}
+
+pub(crate) async fn sockets() -> (TcpStream, TcpStream) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let client = in_time(TcpStream::connect(listener.local_addr().unwrap())).await.unwrap();
+    (client, in_time(listener.accept()).await.unwrap().0)
+}
+
+pub(crate) fn ssl(properties: Properties) -> ClientSecurity {
+    ClientSecurity::from_properties(&with(properties, &[("security.protocol", "SSL")])).unwrap()
+}
+
+pub(crate) fn mutual(properties: Properties) -> Acceptor {
+    Acceptor::new(&with(properties, &[("ssl.client.auth", "required")])).unwrap()
+}
+
+/// The principal that the server saw, as the client was told it; or the client's error.
+pub(crate) async fn meet(
+    client: &ClientSecurity,
+    server: &Acceptor,
+) -> Result<String, ConnectError> {
+    let (near, far) = sockets().await;
+    let serve = async {
+        let mut accepted = server.accept(far).await?;
+        accepted.stream.read_u8().await?;
+        let name = accepted.principal.map(String::from).unwrap_or_default();
+        accepted.stream.write_all(name.as_bytes()).await?;
+        Ok::<_, HandshakeError>(accepted.stream.flush().await?)
+    };
+    let ask = async {
+        let (mut stream, mut name) =
+            (client.secure(near, "localhost").await?.stream, String::new());
+        stream.write_u8(0).await?;
+        stream.flush().await?;
+        stream.read_to_string(&mut name).await?;
+        Ok::<_, ConnectError>(name)
+    };
+    let (served, asked) = in_time(async { tokio::join!(serve, ask) }).await;
+    assert_eq!(served.is_ok(), asked.is_ok(), "{served:?}, {asked:?}");
+    asked
+}
+
+/// What the client reports when one side refuses the other.
+pub(crate) async fn refusal(client: &ClientSecurity, server: &Acceptor) -> String {
+    let error = meet(client, server).await.unwrap_err();
+    assert!(error.is_authentication(), "{error}");
+    error.to_string()
+}
