@@ -1,5 +1,6 @@
 //! Topics, configs, offsets and groups, as an administrator sees and changes them.
 
+mod acls;
 pub(crate) mod configs;
 mod consumer_group;
 mod credentials;

@@ -3,6 +3,7 @@
 //! A [`Command`] looks at the image and gives a [`Decision`]: records, and the answer to send once they are durable.
 //! Commands that carry several topics or resources answer each of them by itself: one bad topic does not stop the others.
 
+mod acls;
 mod alter_configs;
 mod alter_partition;
 mod alter_quotas;
@@ -39,6 +40,7 @@ use std::sync::Arc;
 
 use protocol::Uuid;
 
+pub use acls::{AclError, CreateAcls, DeleteAcls};
 pub use alter_configs::{AlterConfigs, ConfigOp, ConfigsAnswer, ResourceChange};
 pub use alter_partition::{AlterPartition, IsrChange, IsrError, StaleBrokerEpoch};
 pub use alter_quotas::{AlterQuotas, QuotaChange};

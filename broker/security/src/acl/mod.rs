@@ -1,5 +1,16 @@
 //! Access control lists, with the meaning that Kafka's `StandardAuthorizer` gives them.
 
+mod authorizer;
 mod binding;
+mod filter;
+mod host;
+mod index;
+mod trie;
 
+pub use authorizer::Authorizer;
 pub use binding::{Acl, CLUSTER, Operation, PatternType, Permission, ResourceType, WILDCARD};
+pub use filter::{ANY, AclFilter, PatternFilter};
+pub use index::AclIndex;
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,114 @@
+//! [`Authorizer`]: whether a principal may do an operation on a resource.
+
+use std::net::IpAddr;
+
+use super::index::{AclIndex, Operations, bit};
+use super::{Operation, ResourceType, WILDCARD};
+use crate::Principal;
+
+/// The resource that Kafka tries first when it asks for a right on any resource of a type.
+const ANY_NAME: &str = "hardcode";
+
+/// Decides by ACLs. No decision about a named resource allocates.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Authorizer {
+    /// Sorted.
+    super_users: Vec<Principal>,
+    allow_if_no_acl: bool,
+}
+
+impl Authorizer {
+    /// Super users may do everything. `allow_if_no_acl`: so may everybody on a resource that no ACL is about.
+    pub fn new(super_users: impl IntoIterator<Item = Principal>, allow_if_no_acl: bool) -> Self {
+        let mut super_users: Vec<_> = super_users.into_iter().collect();
+        super_users.sort();
+        Self { super_users, allow_if_no_acl }
+    }
+
+    /// Whether the principal may do everything, whatever the ACLs say.
+    pub fn is_super_user(&self, principal: &Principal) -> bool {
+        self.super_users.binary_search(principal).is_ok()
+    }
+
+    /// Whether a principal at an address may do an operation on the resource of this type and name.
+    pub fn allows(
+        &self,
+        acls: &AclIndex,
+        principal: &Principal,
+        address: IpAddr,
+        operation: Operation,
+        of: ResourceType,
+        name: &str,
+    ) -> bool {
+        if self.is_super_user(principal) {
+            return true;
+        }
+        let mut found = Operations::default();
+        let mut add = |more: Operations| {
+            found.allowed |= more.allowed;
+            found.denied |= more.denied;
+        };
+        for rights in acls.rights(principal, address, of) {
+            for (is_whole, of_name) in rights.path(name.as_bytes()) {
+                add(of_name.prefixed);
+                if is_whole {
+                    add(of_name.literal);
+                }
+            }
+            if let Some(every) = rights.get(WILDCARD.as_bytes()) {
+                add(every.literal);
+            }
+        }
+        if found.denied & including(operation) != 0 {
+            return false;
+        }
+        found.allowed & implying(operation) != 0
+            || (self.allow_if_no_acl && !acls.has_acl_for(of, name))
+    }
+
+    /// Whether a principal at an address may do an operation on at least one resource of a type, which need not exist.
+    pub fn allows_on_any(
+        &self,
+        acls: &AclIndex,
+        principal: &Principal,
+        address: IpAddr,
+        operation: Operation,
+        of: ResourceType,
+    ) -> bool {
+        if self.allows(acls, principal, address, operation, of, ANY_NAME) {
+            return true;
+        }
+        let (rights, wanted) = (acls.rights(principal, address, of), including(operation));
+        let is_denied = |name: &[u8], is_literal: bool| {
+            rights.clone().flat_map(|rights| rights.path(name)).any(|(is_whole, of_name)| {
+                let literal = if is_literal && is_whole { of_name.literal.denied } else { 0 };
+                (of_name.prefixed.denied | literal) & wanted != 0
+            })
+        };
+        let every = || rights.clone().filter_map(|rights| rights.get(WILDCARD.as_bytes()));
+        if every().any(|every| every.literal.denied & wanted != 0) {
+            return false;
+        }
+        every().any(|every| every.literal.allowed & wanted != 0)
+            || rights.clone().flat_map(|rights| rights.entries()).any(|(name, of_name)| {
+                (of_name.literal.allowed & wanted != 0 && !is_denied(&name, true))
+                    || (of_name.prefixed.allowed & wanted != 0 && !is_denied(&name, false))
+            })
+    }
+}
+
+/// The operations of ACLs that are about `operation`.
+fn including(operation: Operation) -> u32 {
+    bit(operation) | bit(Operation::All)
+}
+
+/// The operations of ACLs that allow `operation`. What denies implies nothing.
+fn implying(operation: Operation) -> u32 {
+    use Operation::{Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read, Write};
+    including(operation)
+        | match operation {
+            Describe => bit(Read) | bit(Write) | bit(Delete) | bit(Alter),
+            DescribeConfigs => bit(AlterConfigs),
+            _ => 0,
+        }
+}

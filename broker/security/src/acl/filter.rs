@@ -1,0 +1,124 @@
+//! [`AclFilter`]: which ACLs are described or deleted.
+
+use super::{Acl, Operation, PatternType, Permission, ResourceType, WILDCARD};
+use crate::Principal;
+
+/// In a filter of the protocol: every resource type, pattern type, operation or permission.
+pub const ANY: i8 = 1;
+/// The protocol's number of [`PatternFilter::Match`].
+const MATCH: i8 = 2;
+
+/// How a filter's resource name is compared.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum PatternFilter {
+    /// ACLs of both pattern types that have this name.
+    #[default]
+    Any,
+    /// All ACLs that are about the resource of this name: by its name, by a prefix, or by the wildcard.
+    Match,
+    /// ACLs of one pattern type that have this name.
+    Only(PatternType),
+}
+
+impl PatternFilter {
+    /// Its number in the protocol.
+    pub fn code(self) -> i8 {
+        match self {
+            Self::Any => ANY,
+            Self::Match => MATCH,
+            Self::Only(pattern) => pattern.code(),
+        }
+    }
+
+    /// The one with this number.
+    pub fn of(code: i8) -> Option<Self> {
+        match code {
+            ANY => Some(Self::Any),
+            MATCH => Some(Self::Match),
+            _ => PatternType::of(code).map(Self::Only),
+        }
+    }
+}
+
+/// Selects the ACLs that have every part which is given.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct AclFilter {
+    /// The type of the resources.
+    pub resource_type: Option<ResourceType>,
+    /// Their name.
+    pub resource_name: Option<String>,
+    /// How that name is compared.
+    pub pattern: PatternFilter,
+    /// Compared as text: `User:*` selects only ACLs that say so.
+    pub principal: Option<String>,
+    /// Compared as text.
+    pub host: Option<String>,
+    /// [`Operation::All`] selects only ACLs that say so.
+    pub operation: Option<Operation>,
+    /// Whether they allow or deny.
+    pub permission: Option<Permission>,
+}
+
+impl AclFilter {
+    /// Every ACL.
+    pub fn any() -> Self {
+        Self::default()
+    }
+
+    /// The ACLs that name this principal.
+    pub fn of_principal(principal: &Principal) -> Self {
+        Self { principal: Some(principal.to_string()), ..Self::any() }
+    }
+
+    /// This ACL alone.
+    pub fn exactly(acl: &Acl) -> Self {
+        Self {
+            resource_type: Some(acl.resource_type),
+            resource_name: Some(acl.resource_name.clone()),
+            pattern: PatternFilter::Only(acl.pattern_type),
+            principal: Some(acl.principal.to_string()),
+            host: Some(acl.host.clone()),
+            operation: Some(acl.operation),
+            permission: Some(acl.permission),
+        }
+    }
+
+    /// The one ACL that it can select, if it gives every part.
+    pub fn as_acl(&self) -> Option<Acl> {
+        let PatternFilter::Only(pattern_type) = self.pattern else { return None };
+        Some(Acl {
+            resource_type: self.resource_type?,
+            resource_name: self.resource_name.clone()?,
+            pattern_type,
+            principal: self.principal.as_ref()?.parse().ok()?,
+            host: self.host.clone()?,
+            operation: self.operation?,
+            permission: self.permission?,
+        })
+    }
+
+    /// Whether it selects an ACL.
+    pub fn matches(&self, acl: &Acl) -> bool {
+        self.resource_type.is_none_or(|wanted| wanted == acl.resource_type)
+            && self.operation.is_none_or(|wanted| wanted == acl.operation)
+            && self.permission.is_none_or(|wanted| wanted == acl.permission)
+            && self.principal.as_ref().is_none_or(|wanted| wanted == acl.principal.as_str())
+            && self.host.as_ref().is_none_or(|wanted| *wanted == acl.host)
+            && self.matches_pattern(acl.pattern_type, &acl.resource_name)
+    }
+
+    fn matches_pattern(&self, pattern: PatternType, name: &str) -> bool {
+        let wanted = self.resource_name.as_deref();
+        let is_named = wanted.is_none_or(|wanted| wanted == name);
+        match (self.pattern, pattern) {
+            (PatternFilter::Any, _) => is_named,
+            (PatternFilter::Only(only), _) => only == pattern && is_named,
+            (PatternFilter::Match, PatternType::Literal) => is_named || name == WILDCARD,
+            (PatternFilter::Match, PatternType::Prefixed) => {
+                wanted.is_none_or(|wanted| wanted.starts_with(name))
+            }
+        }
+    }
+}

@@ -1,0 +1,129 @@
+//! The index and the authorizer against a model that looks at every ACL.
+
+use std::collections::BTreeSet;
+
+use fastrand::Rng;
+
+use super::Operation::{All, Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read, Write};
+use super::*;
+use crate::Principal;
+
+/// A client's address, and how Java writes it.
+const ADDRESSES: [(&str, &str); 4] = [
+    ("10.0.0.1", "10.0.0.1"),
+    ("::ffff:10.0.0.1", "10.0.0.1"),
+    ("10.0.0.2", "10.0.0.2"),
+    ("::1", "0:0:0:0:0:0:0:1"),
+];
+
+fn pick<T: Copy>(rng: &mut Rng, of: &[T]) -> T {
+    of[rng.usize(..of.len())]
+}
+
+fn name(rng: &mut Rng, least: usize) -> String {
+    (0..rng.usize(least..4)).map(|_| pick(rng, &['a', 'a', 'a', 'é', 'è', '*'])).collect()
+}
+
+fn random_acl(rng: &mut Rng) -> Acl {
+    Acl {
+        resource_type: pick(rng, &ResourceType::ALL[..2]),
+        resource_name: name(rng, 1),
+        pattern_type: pick(rng, PatternType::ALL),
+        principal: pick(rng, &["User:a", "User:ab", "User:*", "Group:*"]).parse().unwrap(),
+        host: pick(rng, &["*", "*", "*", "10.0.0.1", "::1", "0:0:0:0:0:0:0:1", ""]).to_owned(),
+        operation: pick(rng, &Operation::ALL[..10]),
+        permission: pick(rng, &[Permission::Allow, Permission::Allow, Permission::Deny]),
+    }
+}
+
+fn is_about(acl: &Acl, name: &str) -> bool {
+    match acl.pattern_type {
+        PatternType::Literal => acl.resource_name == name || acl.resource_name == "*",
+        PatternType::Prefixed => name.starts_with(&acl.resource_name),
+    }
+}
+
+/// `own`: those of `all` that hold for the client.
+fn model(all: &[&Acl], own: &[&Acl], operation: Operation, name: &str, is_open: bool) -> bool {
+    let has = |permission, operations: &[Operation]| {
+        let mut own = own.iter().filter(|acl| is_about(acl, name) && acl.permission == permission);
+        own.any(|acl| acl.operation == All || operations.contains(&acl.operation))
+    };
+    let allowing = match operation {
+        Describe => vec![Describe, Read, Write, Delete, Alter],
+        DescribeConfigs => vec![DescribeConfigs, AlterConfigs],
+        other => vec![other],
+    };
+    let is_default = is_open && !all.iter().any(|acl| is_about(acl, name));
+    !has(Permission::Deny, &[operation]) && (has(Permission::Allow, &allowing) || is_default)
+}
+
+/// Some resource is allowed if the name of an ACL is, or one that goes on from it with a letter that no ACL has.
+fn model_on_any(all: &[&Acl], own: &[&Acl], is_open: bool) -> bool {
+    let names = own.iter().flat_map(|acl| ["", "z"].map(|z| format!("{}{z}", acl.resource_name)));
+    let mut names = names.filter(|name| name != "*");
+    model(all, own, Write, "hardcode", is_open)
+        || names.any(|name| model(all, own, Write, &name, false))
+}
+
+fn check_decision(rng: &mut Rng, index: &AclIndex, acls: &BTreeSet<Acl>, seed: u64) {
+    let (is_open, of) = (rng.bool(), pick(rng, &ResourceType::ALL[..2]));
+    let who = Principal::user(pick(rng, &["a", "ab", "b"]));
+    let (address, host) = pick(rng, &ADDRESSES);
+    let (operation, name) = (pick(rng, &Operation::ALL[1..]), name(rng, 0));
+    let all: Vec<_> = acls.iter().filter(|acl| acl.resource_type == of).collect();
+    let mut own = all.clone();
+    own.retain(|acl| acl.principal == who || acl.principal.as_str() == "User:*");
+    own.retain(|acl| acl.host == "*" || acl.host == host);
+    let (root, address) = (Principal::user("root"), address.parse().unwrap());
+    let authorizer = Authorizer::new([root.clone()], is_open);
+    let allowed = authorizer.allows(index, &who, address, operation, of, &name);
+    assert_eq!(allowed, model(&all, &own, operation, &name, is_open), "seed {seed}");
+    let on_any = authorizer.allows_on_any(index, &who, address, Write, of);
+    assert_eq!(on_any, model_on_any(&all, &own, is_open), "seed {seed}");
+    assert!(authorizer.allows(index, &root, address, operation, of, &name));
+
+    let matching = AclFilter {
+        resource_name: Some(name.clone()),
+        pattern: PatternFilter::Match,
+        ..AclFilter::any()
+    };
+    assert!(acls.iter().all(|acl| matching.matches(acl) == is_about(acl, &name)), "seed {seed}");
+}
+
+#[test]
+fn decisions_are_those_of_the_model_and_clones_do_not_change() {
+    for seed in 0..100 {
+        let rng = &mut Rng::with_seed(seed);
+        let (mut index, mut acls) = (AclIndex::default(), BTreeSet::new());
+        for _ in 0..60 {
+            let (earlier, earlier_acls) = (index.clone(), acls.clone());
+            let known = acls.iter().nth(rng.usize(..=acls.len() * 2)).cloned();
+            let acl = known.unwrap_or_else(|| random_acl(rng));
+            assert_eq!(AclFilter::exactly(&acl).as_acl().as_ref(), Some(&acl));
+            assert_eq!(index.contains(&acl), acls.contains(&acl), "seed {seed}");
+            if rng.u8(..3) == 0 {
+                assert_eq!(index.remove(&acl), acls.remove(&acl), "seed {seed}");
+            } else {
+                assert_eq!(index.insert(&acl), acls.insert(acl), "seed {seed}");
+            }
+            check_decision(rng, &index, &acls, seed);
+            check_decision(rng, &earlier, &earlier_acls, seed);
+        }
+        assert_eq!(index.iter().cloned().collect::<BTreeSet<_>>(), acls, "seed {seed}");
+        assert_eq!(index.len(), acls.len());
+        assert_eq!(index, acls.into_iter().collect(), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_changed_clone_shares_the_other_acls() {
+    let acl = |n| Acl::allow(&Principal::user(&format!("u{n}")), Read, ResourceType::Topic, "t");
+    let index: AclIndex = (0..1000).map(acl).collect();
+    let mut changed = index.clone();
+    changed.insert(&Acl::allow(&Principal::user("v"), Read, ResourceType::Topic, "t"));
+    assert_eq!(
+        index.iter().zip(changed.iter()).filter(|(a, b)| std::ptr::eq(*a, *b)).count(),
+        1000
+    );
+}

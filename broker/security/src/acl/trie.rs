@@ -1,0 +1,100 @@
+//! [`Trie`]: a map from bytes that finds all keys with which a name begins, and whose clones share what has not changed.
+
+use std::sync::Arc;
+
+/// A radix tree. A key that has the default value is the same as one that is not there, so equal maps have equal trees.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Trie<V>(Option<Arc<Node<V>>>);
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+struct Node<V> {
+    /// What its key has beyond that of its parent.
+    label: Box<[u8]>,
+    value: V,
+    /// Sorted by the first byte of their labels.
+    children: Vec<(u8, Trie<V>)>,
+}
+
+impl<V: Clone + Default + PartialEq> Trie<V> {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_none()
+    }
+
+    pub(super) fn get(&self, key: &[u8]) -> Option<&V> {
+        self.path(key).find_map(|(is_whole, value)| is_whole.then_some(value))
+    }
+
+    /// The values of the keys with which `name` begins, each with whether its key is the whole name. Default values may be among them.
+    pub(super) fn path<'a>(&'a self, mut name: &[u8]) -> impl Iterator<Item = (bool, &'a V)> {
+        let mut next = self.0.as_deref();
+        std::iter::from_fn(move || {
+            let node = next.take()?;
+            name =
+                name.get(node.label.len()..).filter(|_| node.shared(name) == node.label.len())?;
+            let child = name.first().and_then(|first| node.position(*first).ok());
+            next = child.and_then(|at| node.children[at].1.0.as_deref());
+            Some((name.is_empty(), &node.value))
+        })
+    }
+
+    /// Keys and values, in the order of the keys. Default values may be among them.
+    pub(super) fn entries(&self) -> impl Iterator<Item = (Vec<u8>, &V)> {
+        let mut left: Vec<_> = self.0.as_deref().map(|root| (0, root)).into_iter().collect();
+        let mut key = Vec::new();
+        std::iter::from_fn(move || {
+            let (above, node) = left.pop()?;
+            key.truncate(above);
+            key.extend_from_slice(&node.label);
+            let children = node.children.iter().rev().filter_map(|(_, child)| child.0.as_deref());
+            left.extend(children.map(|child| (key.len(), child)));
+            Some((key.clone(), &node.value))
+        })
+    }
+
+    /// Changes the value of a key. Only the nodes on the way to it are copied, and only those that a clone has too.
+    pub(super) fn update(&mut self, key: &[u8], change: impl FnOnce(&mut V)) {
+        let leaf = || Arc::new(Node { label: key.into(), ..Node::default() });
+        let node = Arc::make_mut(self.0.get_or_insert_with(leaf));
+        let (shared, rest) = key.split_at(node.shared(key));
+        node.split_after(shared.len());
+        match rest.first() {
+            None => change(&mut node.value),
+            Some(&first) => {
+                let at = node.position(first).unwrap_or_else(|at| {
+                    node.children.insert(at, (first, Self::default()));
+                    at
+                });
+                node.children[at].1.update(rest, change);
+                node.children.retain(|(_, child)| !child.is_empty());
+            }
+        }
+        if node.children.len() < 2 && node.value == V::default() {
+            // The node neither holds a value nor branches: its child, if it has one, takes its place.
+            let mut child = node.children.pop().and_then(|(_, child)| child.0);
+            if let Some(child) = child.as_mut().map(Arc::make_mut) {
+                child.label = [&*node.label, &*child.label].concat().into();
+            }
+            self.0 = child;
+        }
+    }
+}
+
+impl<V: Default> Node<V> {
+    /// How many bytes the label and `key` begin with alike.
+    fn shared(&self, key: &[u8]) -> usize {
+        self.label.iter().zip(key).take_while(|(ours, theirs)| ours == theirs).count()
+    }
+
+    fn position(&self, first: u8) -> Result<usize, usize> {
+        self.children.binary_search_by_key(&first, |(first, _)| *first)
+    }
+
+    /// Shortens a label that is longer than `length`; a new child gets the rest of it, the value and the children.
+    fn split_after(&mut self, length: usize) {
+        let Some(&first) = self.label.get(length) else { return };
+        let mut child = std::mem::take(self);
+        self.label = child.label[..length].into();
+        child.label = child.label[length..].into();
+        self.children = vec![(first, Trie(Some(Arc::new(child))))];
+    }
+}
