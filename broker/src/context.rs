@@ -18,6 +18,7 @@ use crate::metrics::Metrics;
 use crate::partition::Partitions;
 use crate::peers::Peers;
 use crate::producer_ids::ProducerIds;
+use crate::quotas::Usage;
 use crate::session::Identity;
 use crate::transactions::TransactionCoordinator;
 
@@ -45,6 +46,8 @@ pub struct Broker {
     pub(crate) broker_epoch: Arc<BrokerEpoch>,
     /// What followers fetch from here.
     pub(crate) sessions: Sessions,
+    /// What clients have used of their quotas.
+    pub(crate) usage: Usage,
     /// Consumers are sent to replicas in their rack (KIP-392).
     pub(crate) reads_near: bool,
 }

@@ -14,6 +14,8 @@ pub(crate) struct ImageCell {
     image: RwLock<Arc<MetadataImage>>,
     /// Whether this broker's partitions are as the image says.
     opened: AtomicBool,
+    /// Whether a user or a client id has a quota: every request asks, and takes no lock for that.
+    has_client_quotas: AtomicBool,
     published: Notify,
 }
 
@@ -22,8 +24,14 @@ impl ImageCell {
         Arc::clone(&self.image.read())
     }
 
+    pub(crate) fn has_client_quotas(&self) -> bool {
+        self.has_client_quotas.load(Ordering::Relaxed)
+    }
+
     /// Shows an image. `opened`: this broker's partitions are as it says.
     pub(crate) fn publish(&self, image: Arc<MetadataImage>, opened: bool) {
+        let has_client_quotas = image.quotas().all().has_any_for_clients();
+        self.has_client_quotas.store(has_client_quotas, Ordering::Relaxed);
         *self.image.write() = image;
         self.opened.store(opened, Ordering::Release);
         self.published.notify_waiters();

@@ -58,6 +58,7 @@ mod metrics;
 mod partition;
 mod peers;
 mod producer_ids;
+mod quotas;
 mod replication;
 mod safety;
 mod session;

@@ -133,6 +133,11 @@ pub(crate) async fn accept<S: Service>(
         let (service, metrics, shutdown) =
             (Arc::clone(&service), Arc::clone(&metrics), shutdown.clone());
         tasks.spawn(async move {
+            if let Some(hold) = service.connection_refusal(ip) {
+                service.refused();
+                _ = shutdown.run_until_cancelled(tokio::time::sleep(hold)).await;
+                return;
+            }
             if !wait.is_zero() {
                 _ = shutdown.run_until_cancelled(tokio::time::sleep(wait)).await;
             }

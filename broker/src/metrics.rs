@@ -9,12 +9,14 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use protocol::{ApiKey, ErrorCode};
 
+use crate::quotas::QuotaMetrics;
+
 /// Highest API key whose requests are counted on their own.
 const MAX_API_KEY: i16 = 127;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct ApiLabels {
-    api: &'static str,
+pub(crate) struct ApiLabels {
+    pub(crate) api: &'static str,
 }
 
 /// Bounded: few APIs answer by partition, and Kafka has some 130 codes.
@@ -58,6 +60,7 @@ pub(crate) struct Metrics {
     /// Likewise of `__transaction_state`.
     pub(crate) skipped_transaction_records: Counter<u64, AtomicU64>,
     partition_errors: Family<ErrorLabels, Counter>,
+    pub(crate) quotas: QuotaMetrics,
 }
 
 impl Metrics {
@@ -150,6 +153,7 @@ impl Metrics {
             partition_errors.clone(),
         );
         Self {
+            quotas: QuotaMetrics::new(&mut registry),
             registry,
             requests,
             bad_requests,

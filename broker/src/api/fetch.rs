@@ -6,6 +6,7 @@
 
 mod elsewhere;
 mod follower;
+mod quota;
 mod session;
 
 use std::sync::Arc;
@@ -54,6 +55,9 @@ pub(crate) fn handle(
     if let Reader::Consumer { .. } = reader {
         let most = i32::try_from(broker.configs.static_long("fetch.max.bytes")).unwrap_or(i32::MAX);
         request.max_bytes = request.max_bytes.min(most);
+        if broker.image.has_client_quotas() {
+            request.max_bytes = request.max_bytes.min(quota::max_bytes(broker, &ctx));
+        }
     }
     if let Reader::Follower { .. } = reader
         && request.session_epoch >= session::FIRST_EPOCH
@@ -145,6 +149,11 @@ impl Fetch {
         let mut round = round;
         if let Reader::Follower { id, .. } = self.reader {
             self.tell_follower(id, &round.response);
+        } else if self.broker.image.has_client_quotas()
+            && let Err(delay_ms) = quota::take(&self.broker, &self.ctx, round.bytes)
+        {
+            let throttle_time_ms = crate::quotas::throttle_time_ms(delay_ms);
+            round.response = FetchResponse { throttle_time_ms, ..Default::default() };
         } else {
             self.count_fetched(&round);
         }

@@ -61,10 +61,6 @@ pub(super) const GROUPS: &[Group] = &[
         keys: &["queued."],
     },
     Group {
-        reason: "There are no quotas of clients yet.",
-        keys: &["controller.quota.", "quota."],
-    },
-    Group {
         reason: "The metadata log has one file, which is written anew with a snapshot when it has grown large. Nothing is written while nothing changes.",
         keys: &["controller.quorum.append.linger.ms", "metadata.log.", "metadata.max."],
     },

@@ -30,6 +30,11 @@ pub(crate) trait Service: Send + Sync + 'static {
         false
     }
 
+    /// Counts a new connection. If its address is above its quota, gives the time after which it is closed unserved.
+    fn connection_refusal(&self, _ip: IpAddr) -> Option<std::time::Duration> {
+        None
+    }
+
     /// A connection was refused. It may be of a node whose address is not known yet.
     fn refused(&self) {}
 }

@@ -17,6 +17,7 @@ use crate::cluster::forward;
 use crate::connection::{CloseReason, Reply, Service};
 use crate::context::Broker;
 use crate::listener::ConnectionLimits;
+use crate::quotas;
 use crate::session::{Identity, Session};
 
 pub(crate) use call::encode;
@@ -26,9 +27,11 @@ use call::Call;
 
 impl Service for Broker {
     fn call(self: &Arc<Self>, session: &mut Session, frame: Bytes) -> Reply {
-        receive(self, session, frame).unwrap_or_else(|reason| {
-            self.metrics.bad_requests.inc();
-            Reply::Close(reason)
+        quotas::metered(self, session, frame, |session, frame| {
+            receive(self, session, frame).unwrap_or_else(|reason| {
+                self.metrics.bad_requests.inc();
+                Reply::Close(reason)
+            })
         })
     }
 
@@ -38,6 +41,10 @@ impl Service for Broker {
 
     fn is_node(&self, ip: IpAddr) -> bool {
         self.peers.is_node(ip)
+    }
+
+    fn connection_refusal(&self, ip: IpAddr) -> Option<std::time::Duration> {
+        quotas::connection_refusal(self, ip)
     }
 
     fn refused(&self) {

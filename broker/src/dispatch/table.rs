@@ -97,8 +97,8 @@ const TABLE: &[Api] = table! {
     DescribeGroups, CLIENTS, (async describe_groups::handle);
     ListGroups, CLIENTS, (async list_groups::handle);
     ApiVersions, CLIENTS | TOOLS | NODES, (api_versions);
-    CreateTopics, CLIENTS | TOOLS | NODES | CONTROLLER, (async create_topics::handle);
-    DeleteTopics, CLIENTS | TOOLS | CONTROLLER, (async delete_topics::handle);
+    CreateTopics, CLIENTS | TOOLS | NODES | CONTROLLER, (async mutations::create_topics);
+    DeleteTopics, CLIENTS | TOOLS | CONTROLLER, (async mutations::delete_topics);
     DeleteRecords, CLIENTS, (async delete_records::handle);
     InitProducerId, CLIENTS, (async init_producer_id::handle);
     AddPartitionsToTxn, CLIENTS, (async add_partitions_to_txn::handle);
@@ -108,10 +108,12 @@ const TABLE: &[Api] = table! {
     OffsetForLeaderEpoch, CLIENTS, (async offset_for_leader_epoch::handle);
     DescribeConfigs, CLIENTS | TOOLS, (async describe_configs::handle);
     AlterConfigs, CLIENTS | TOOLS | CONTROLLER, (async alter_configs::handle);
-    CreatePartitions, CLIENTS | TOOLS | CONTROLLER, (async create_partitions::handle);
+    CreatePartitions, CLIENTS | TOOLS | CONTROLLER, (async mutations::create_partitions);
     DeleteGroups, CLIENTS, (async delete_groups::handle);
     IncrementalAlterConfigs, CLIENTS | TOOLS | CONTROLLER, (async incremental_alter_configs::handle);
     OffsetDelete, CLIENTS, (async offset_delete::handle);
+    DescribeClientQuotas, CLIENTS, (async client_quotas::describe);
+    AlterClientQuotas, CLIENTS | TOOLS | CONTROLLER, (async client_quotas::alter);
     DescribeCluster, CLIENTS | TOOLS, (async describe_cluster::handle);
     ListConfigResources, CLIENTS, (async list_config_resources::handle);
     ElectLeaders, CLIENTS | TOOLS | CONTROLLER, (async elect_leaders::handle);

@@ -42,6 +42,7 @@ use crate::metrics::Metrics;
 use crate::partition::{Directories, Directory, LogDirGate, Partitions, Probe};
 use crate::peers::Peers;
 use crate::producer_ids::ProducerIds;
+use crate::quotas::Usage;
 use crate::replication::reads_near;
 use crate::transactions::{OtherNodes, TransactionCoordinator};
 
@@ -138,6 +139,7 @@ impl Parts {
             controller: ControllerHandle::new(quorum.clone(), Arc::clone(&image)),
             producer_ids: ProducerIds::default(),
             groups,
+            usage: Usage::new(&self.configs),
             config: self.config,
             configs: self.configs,
             cluster_id,

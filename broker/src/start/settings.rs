@@ -21,7 +21,7 @@ pub(super) fn peer_settings(configs: &Configs, node_id: i32) -> PeerSettings {
     let request = bytes("socket.request.max.bytes");
     let connect = "socket.connection.setup.timeout.ms";
     PeerSettings {
-        client_id: Str::from(format!("broker-{node_id}")),
+        client_id: crate::quotas::node_client_id(node_id),
         // A response ends with a batch that may be as large as a request (KIP-74).
         max_frame_bytes: request.saturating_add(bytes("replica.fetch.response.max.bytes")),
         connect_timeout: if configs.is_static(connect) {

@@ -23,6 +23,7 @@ mod lost_volume;
 mod many_partitions;
 mod offsets_topic;
 mod opening;
+mod quotas;
 mod recovery;
 mod released;
 mod roles;

@@ -1,0 +1,151 @@
+//! Quotas of clients: what each has used of this node, and how long it waits for that (KIP-219).
+//!
+//! * [`request`]: counts the bytes of a produce request and the time of any request, and pauses the connection.
+//! * [`throttle_time`]: reads and writes `throttle_time_ms` in an encoded response.
+//! * [`crate::api::fetch`] and [`crate::api::mutations`] count bytes and partitions, and answer with a throttle time.
+//!
+//! Invariant: only [`request`] pauses a connection, on the node that the client is connected to, for the time that the response
+//! names. So a forwarded request pauses its client, and not the link to the controller.
+
+mod metrics;
+mod request;
+mod throttle_time;
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use protocol::Str;
+use security::quota::{Bucket, Kind, Meters, Quota, Quotas, Rate, Windows};
+
+use crate::config::Configs;
+use crate::context::{Broker, RequestContext};
+use crate::session::Proof;
+
+pub(crate) use metrics::QuotaMetrics;
+pub(crate) use request::metered;
+
+/// Before its id in the client id of a node.
+const NODE_PREFIX: &str = "broker-";
+
+/// What clients have used of this node. Every delay is in ms, and 0 for a client within its quota.
+#[derive(Debug)]
+pub(crate) struct Usage {
+    windows: Windows,
+    produced: Mutex<Meters<Rate>>,
+    fetched: Mutex<Meters<Rate>>,
+    handled: Mutex<Meters<Rate>>,
+    connected: Mutex<Meters<Rate>>,
+    mutated: Mutex<Meters<Bucket>>,
+}
+
+impl Usage {
+    pub(crate) fn new(configs: &Configs) -> Self {
+        let number = |key: &str| u32::try_from(configs.static_long(key)).unwrap_or(1);
+        let windows = Windows::new(number("quota.window.num"), number("quota.window.size.seconds"));
+        let of_mutations = Windows::new(
+            number("controller.quota.window.num"),
+            number("controller.quota.window.size.seconds"),
+        );
+        let rates = || Mutex::new(Meters::new(windows));
+        Self {
+            windows,
+            produced: rates(),
+            fetched: rates(),
+            handled: rates(),
+            connected: rates(),
+            mutated: Mutex::new(Meters::new(of_mutations)),
+        }
+    }
+
+    /// Counts a produce request, and gives the delay.
+    fn produce(&self, quota: Quota<'_>, bytes: usize, now_ms: u64) -> u64 {
+        self.record(&self.produced, quota, bytes as f64, now_ms)
+    }
+
+    /// Counts time that a thread has worked, and gives the delay: as in Kafka, a window at most.
+    pub(crate) fn work(&self, quota: Quota<'_>, time: Duration, now_ms: u64) -> u64 {
+        let percent_seconds = time.as_secs_f64() * 100.0;
+        self.record(&self.handled, quota, percent_seconds, now_ms).min(self.windows.size_ms())
+    }
+
+    /// The most bytes that one fetch can get without being throttled.
+    pub(crate) fn fetch_max_bytes(&self, quota: Quota<'_>) -> i32 {
+        (quota.limit * self.windows.burst_ms() as f64 / 1000.0) as i32
+    }
+
+    /// Counts fetched bytes, or gives the delay after which they may be fetched.
+    pub(crate) fn fetch(&self, quota: Quota<'_>, bytes: usize, now_ms: u64) -> Result<(), u64> {
+        let mut meters = self.fetched.lock();
+        meters.of(quota.owner, now_ms).take(bytes as f64, quota.limit, self.windows, now_ms)
+    }
+
+    /// Counts partitions that are created or deleted, and gives the delay. If `is_strict`, a client in debt is refused instead, and
+    /// one that gets into debt is not delayed (KIP-599).
+    pub(crate) fn mutate(
+        &self,
+        quota: Quota<'_>,
+        partitions: usize,
+        is_strict: bool,
+        now_ms: u64,
+    ) -> Result<u64, u64> {
+        let mut meters = self.mutated.lock();
+        let windows = meters.windows();
+        let bucket = meters.of(quota.owner, now_ms);
+        let debt_ms = bucket.delay_ms(quota.limit, windows, now_ms);
+        if is_strict && debt_ms > 0 {
+            return Err(debt_ms);
+        }
+        bucket.record(partitions as f64, quota.limit, now_ms);
+        Ok(if is_strict { 0 } else { bucket.delay_ms(quota.limit, windows, now_ms) })
+    }
+
+    fn record(
+        &self,
+        meters: &Mutex<Meters<Rate>>,
+        quota: Quota<'_>,
+        amount: f64,
+        now_ms: u64,
+    ) -> u64 {
+        let mut meters = meters.lock();
+        let rate = meters.of(quota.owner, now_ms);
+        rate.record(amount, self.windows, now_ms);
+        rate.delay_ms(0.0, quota.limit, self.windows, now_ms)
+    }
+}
+
+/// The client id with which a node calls the others.
+pub(crate) fn node_client_id(node_id: i32) -> Str {
+    Str::from(format!("{NODE_PREFIX}{node_id}"))
+}
+
+/// The quota of a kind that applies to a request. Nodes have none; they neither produce nor consume.
+pub(crate) fn quota_of<'a>(
+    _broker: &Broker,
+    quotas: &Quotas,
+    ctx: &'a RequestContext,
+    kind: Kind,
+) -> Option<Quota<'a>> {
+    let (identity, client_id) = (&*ctx.identity, ctx.client_id.as_deref().unwrap_or_default());
+    let quota = quotas.of_client(kind, identity.principal.name(), client_id)?;
+    let is_node = !matches!(kind, Kind::Produce | Kind::Fetch)
+        && client_id.strip_prefix(NODE_PREFIX).is_some_and(|id| id.parse::<i32>().is_ok());
+    (!is_node && identity.proof != Proof::ThisNode).then_some(quota)
+}
+
+/// Counts a new connection. If its address is above its quota, gives the time after which the connection is to be closed unserved:
+/// closing it at once would bring the next attempt at once.
+pub(crate) fn connection_refusal(broker: &Broker, ip: IpAddr) -> Option<Duration> {
+    let quota =
+        broker.image().quotas().all().of_address(ip).filter(|_| !broker.peers.is_node(ip))?;
+    let (windows, now_ms) = (broker.usage.windows, broker.clock.monotonic_ms());
+    let mut meters = broker.usage.connected.lock();
+    let delay_ms = meters.of(quota.owner, now_ms).take(1.0, quota.limit, windows, now_ms).err()?;
+    broker.metrics.quotas.connections.inc();
+    Some(Duration::from_millis(delay_ms.min(windows.size_ms())))
+}
+
+/// A delay as responses have it.
+pub(crate) fn throttle_time_ms(delay_ms: u64) -> i32 {
+    i32::try_from(delay_ms).unwrap_or(i32::MAX)
+}

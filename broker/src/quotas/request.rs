@@ -1,0 +1,125 @@
+//! What every request of a client goes through while any client has a quota.
+
+use std::future::poll_fn;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use protocol::{ApiKey, Decoder, Segment, frame};
+use security::quota::Kind;
+
+use super::{quota_of, throttle_time, throttle_time_ms};
+use crate::connection::Reply;
+use crate::context::{Broker, RequestContext};
+use crate::session::Session;
+
+/// Has `answer` handle a frame, and counts what that costs.
+pub(crate) fn metered(
+    broker: &Arc<Broker>,
+    session: &mut Session,
+    frame: Bytes,
+    answer: impl FnOnce(&mut Session, Bytes) -> Reply,
+) -> Reply {
+    if !broker.image.has_client_quotas() {
+        return answer(session, frame);
+    }
+    let Some(request) = Metered::of(broker, session, &frame) else { return answer(session, frame) };
+    let begun = Instant::now();
+    let reply = answer(session, frame);
+    let mut worked = begun.elapsed();
+    match reply {
+        Reply::Now(response) => Reply::Now(request.finish(worked, response)),
+        // As in Kafka, only its bytes delay a produce request with acks=0.
+        Reply::Nothing => {
+            request.pause(request.count_bytes());
+            Reply::Nothing
+        }
+        // The pause begins now: further produce requests would be handled while this one waits for its commit.
+        Reply::Later(response) => {
+            let delay_ms = request.count(worked);
+            request.pause(delay_ms);
+            if delay_ms == 0 {
+                return Reply::Later(response);
+            }
+            Reply::Later(Box::pin(async move { Ok(request.stamp(response.await?, delay_ms)) }))
+        }
+        // The time in which it waits is not work.
+        Reply::Exclusive(mut response) => Reply::Exclusive(Box::pin(async move {
+            let timed = poll_fn(|cx| {
+                let begun = Instant::now();
+                let poll = response.as_mut().poll(cx);
+                worked += begun.elapsed();
+                poll
+            });
+            let response = timed.await?;
+            Ok(request.finish(worked, response))
+        })),
+        Reply::Close(reason) => {
+            request.count(worked);
+            Reply::Close(reason)
+        }
+    }
+}
+
+/// A request that is counted.
+struct Metered {
+    broker: Arc<Broker>,
+    ctx: RequestContext,
+    key: ApiKey,
+    bytes: usize,
+}
+
+impl Metered {
+    /// `None` before the client has logged in, and for a frame that is no request.
+    fn of(broker: &Arc<Broker>, session: &Session, frame: &Bytes) -> Option<Self> {
+        let header = frame::decode_request_header(&mut Decoder::new(frame.clone())).ok()?;
+        let key = ApiKey::try_from(header.api_key).ok().filter(|_| session.is_logged_in())?;
+        let ctx = RequestContext {
+            identity: Arc::clone(session.identity()),
+            // A copy: a slice would keep the whole frame in memory while the response is waited for.
+            client_id: header.client_id.as_deref().map(protocol::Str::copy),
+            correlation_id: header.correlation_id,
+            api_version: header.api_version,
+        };
+        Some(Self { broker: Arc::clone(broker), ctx, key, bytes: frame.len() })
+    }
+
+    /// Counts the request, and pauses the connection for that or for the throttle time that the handler has answered.
+    fn finish(&self, worked: Duration, response: Vec<Segment>) -> Vec<Segment> {
+        let answered_ms = throttle_time::read(self.key, self.ctx.api_version, &response);
+        let delay_ms = self.count(worked);
+        self.pause(delay_ms.max(answered_ms));
+        if delay_ms > answered_ms { self.stamp(response, delay_ms) } else { response }
+    }
+
+    /// Counts time and bytes, and gives the longer delay.
+    fn count(&self, worked: Duration) -> u64 {
+        let broker = &*self.broker;
+        let quota = quota_of(broker, broker.image().quotas().all(), &self.ctx, Kind::Request);
+        let delay_ms =
+            quota.map(|quota| broker.usage.work(quota, worked, broker.clock.monotonic_ms()));
+        delay_ms.unwrap_or(0).max(self.count_bytes())
+    }
+
+    fn count_bytes(&self) -> u64 {
+        if self.key != ApiKey::Produce {
+            return 0;
+        }
+        let broker = &*self.broker;
+        let quota = quota_of(broker, broker.image().quotas().all(), &self.ctx, Kind::Produce);
+        quota
+            .map_or(0, |quota| broker.usage.produce(quota, self.bytes, broker.clock.monotonic_ms()))
+    }
+
+    fn pause(&self, delay_ms: u64) {
+        if delay_ms > 0 {
+            let delay = Duration::from_millis(throttle_time_ms(delay_ms).unsigned_abs().into());
+            self.ctx.identity.pause.extend_to(tokio::time::Instant::now() + delay);
+            self.broker.metrics.quotas.throttled(self.key, delay);
+        }
+    }
+
+    fn stamp(&self, response: Vec<Segment>, delay_ms: u64) -> Vec<Segment> {
+        throttle_time::write(self.key, self.ctx.api_version, response, throttle_time_ms(delay_ms))
+    }
+}

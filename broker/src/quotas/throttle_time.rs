@@ -1,0 +1,103 @@
+//! `throttle_time_ms` in an encoded response: so it is set for every API, also where another node has made the response.
+
+use bytes::Bytes;
+use protocol::messages::{
+    ApiVersionsRequest, CreateDelegationTokenRequest, DescribeDelegationTokenRequest,
+    ExpireDelegationTokenRequest, OffsetDeleteRequest, ProduceRequest, RenewDelegationTokenRequest,
+};
+use protocol::{ApiKey, Request, Segment, frame};
+
+const FIELD_BYTES: usize = size_of::<i32>();
+
+/// Where a response has the field.
+enum Place {
+    /// At its beginning, from this version on.
+    First(i16),
+    /// Behind other fields: this function decodes the response, and encodes it with the throttle time.
+    Later(fn(&[Segment], i16, i32) -> Option<Vec<Segment>>),
+    Nowhere,
+}
+
+macro_rules! later {
+    ($request:ty) => {
+        Place::Later(|response, version, ms| {
+            rewrite::<$request>(response, version, |response| response.throttle_time_ms = ms)
+        })
+    };
+}
+
+/// A test compares this with the schemas.
+fn place(key: ApiKey) -> Place {
+    use ApiKey as K;
+    match key {
+        K::Produce => later!(ProduceRequest),
+        K::ApiVersions => later!(ApiVersionsRequest),
+        K::OffsetDelete => later!(OffsetDeleteRequest),
+        K::CreateDelegationToken => later!(CreateDelegationTokenRequest),
+        K::RenewDelegationToken => later!(RenewDelegationTokenRequest),
+        K::ExpireDelegationToken => later!(ExpireDelegationTokenRequest),
+        K::DescribeDelegationToken => later!(DescribeDelegationTokenRequest),
+        K::Metadata | K::OffsetCommit | K::OffsetFetch => Place::First(3),
+        K::ListOffsets | K::JoinGroup => Place::First(2),
+        K::FindCoordinator | K::Heartbeat | K::LeaveGroup | K::SyncGroup => Place::First(1),
+        K::DescribeGroups | K::ListGroups => Place::First(1),
+        K::SaslHandshake | K::SaslAuthenticate | K::WriteTxnMarkers | K::Envelope => Place::Nowhere,
+        K::Vote | K::BeginQuorumEpoch | K::EndQuorumEpoch | K::DescribeQuorum => Place::Nowhere,
+        K::InitializeShareGroupState
+        | K::ReadShareGroupState
+        | K::WriteShareGroupState
+        | K::DeleteShareGroupState
+        | K::ReadShareGroupStateSummary
+        | K::QuorumMessage
+        | K::PartitionTraffic => Place::Nowhere,
+        _ => Place::First(0),
+    }
+}
+
+/// The first segment, and where in it the field is, if the response begins with the field.
+fn first(key: ApiKey, version: i16, response: &[Segment]) -> Option<(&Bytes, usize)> {
+    let Place::First(since) = place(key) else { return None };
+    let Segment::Bytes(bytes) = response.first()? else { return None };
+    let tagged_fields = usize::from(key.response_header_version(version) >= 1);
+    let at = frame::LENGTH_BYTES + size_of::<i32>() + tagged_fields;
+    (version >= since && bytes.len() >= at + FIELD_BYTES).then_some((bytes, at))
+}
+
+/// The throttle time that a handler has answered. Those that answer one have it as their first field.
+pub(super) fn read(key: ApiKey, version: i16, response: &[Segment]) -> u64 {
+    let field = first(key, version, response).and_then(|(bytes, at)| bytes[at..].first_chunk());
+    field.map_or(0, |field| u64::try_from(i32::from_be_bytes(*field)).unwrap_or(0))
+}
+
+/// The response with this throttle time, if its version has the field.
+pub(super) fn write(
+    key: ApiKey,
+    version: i16,
+    mut response: Vec<Segment>,
+    ms: i32,
+) -> Vec<Segment> {
+    if let Place::Later(rewrite) = place(key) {
+        return rewrite(&response, version, ms).unwrap_or(response);
+    }
+    if let Some((bytes, at)) = first(key, version, &response) {
+        let head = Bytes::from([&bytes[..at], &ms.to_be_bytes()[..]].concat());
+        let parts = [head, bytes.slice(at + FIELD_BYTES..)];
+        response.splice(..1, parts.into_iter().filter(|part| !part.is_empty()).map(Segment::Bytes));
+    }
+    response
+}
+
+fn rewrite<R: Request>(
+    response: &[Segment],
+    version: i16,
+    change: impl FnOnce(&mut R::Response),
+) -> Option<Vec<Segment>> {
+    let framed = frame::join(response.to_vec()).ok()?;
+    let body = framed.slice(frame::LENGTH_BYTES.min(framed.len())..);
+    let (correlation_id, mut response) = frame::decode_response::<R>(body, version).ok()?;
+    change(&mut response);
+    frame::encode_response(R::KEY, version, correlation_id, &response).ok()
+}
+
+#[cfg(test)]
+mod tests;

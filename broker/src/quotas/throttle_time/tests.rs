@@ -1,0 +1,54 @@
+use protocol::Message;
+use protocol::messages::{MetadataRequest, MetadataResponse, ProduceResponse};
+
+use super::*;
+
+#[test]
+fn every_response_has_the_field_where_its_schema_has_it() {
+    for &key in ApiKey::ALL {
+        let path = format!(
+            "{}/../protocol/schemas/{}Response.json",
+            env!("CARGO_MANIFEST_DIR"),
+            key.name()
+        );
+        let schema = std::fs::read_to_string(path).unwrap_or_default();
+        let lines = schema.lines().filter(|line| !line.trim_start().starts_with("//"));
+        let schema: String = lines.flat_map(str::split_whitespace).collect();
+        let fields = schema.split_once(r#""fields":["#).map_or("", |(_, fields)| fields);
+        let found = fields.split_once(r#"{"name":"ThrottleTimeMs""#);
+        match (place(key), found) {
+            (Place::Nowhere, None) => {}
+            (Place::Later(_), Some((before, _))) => assert!(!before.is_empty(), "{key:?}"),
+            (Place::First(since), Some(("", after))) => {
+                let (_, versions) = after.split_once(r#""versions":""#).unwrap();
+                let stated: i16 = versions.split_once('+').unwrap().0.parse().unwrap();
+                let oldest = *key.versions().start();
+                assert_eq!(since.max(oldest), stated.max(oldest), "{key:?}");
+            }
+            _ => panic!("{key:?} has the field elsewhere"),
+        }
+    }
+}
+
+/// What a client reads in each version after 77 ms were written into an empty response.
+fn written<R: Request>() -> impl Iterator<Item = (i16, R::Response)> {
+    R::VERSIONS.map(|version| {
+        let response = frame::encode_response(R::KEY, version, 5, &R::Response::default()).unwrap();
+        let framed = frame::join(write(R::KEY, version, response, 77)).unwrap();
+        (version, frame::decode_response::<R>(framed.slice(4..), version).unwrap().1)
+    })
+}
+
+#[test]
+fn the_throttle_time_is_written_and_nothing_else_changes() {
+    for (_, response) in written::<ProduceRequest>() {
+        assert_eq!(response, ProduceResponse { throttle_time_ms: 77, ..Default::default() });
+    }
+    for (version, response) in written::<MetadataRequest>() {
+        let throttle_time_ms = if version >= 3 { 77 } else { 0 };
+        assert_eq!(response, MetadataResponse { throttle_time_ms, ..Default::default() });
+        let encoded = frame::encode_response(ApiKey::Metadata, version, 5, &response).unwrap();
+        let read = read(ApiKey::Metadata, version, &encoded);
+        assert_eq!(read, throttle_time_ms as u64, "{} {version}", MetadataResponse::NAME);
+    }
+}

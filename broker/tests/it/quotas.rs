@@ -1,0 +1,50 @@
+//! Quotas of clients. They are so small, and their windows so long, that no outcome depends on how fast a test runs.
+
+mod administration;
+mod cluster;
+mod mutations;
+mod traffic;
+
+use std::time::Duration;
+
+use protocol::messages::AlterClientQuotasRequest;
+use protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
+use protocol::{Request, Str};
+
+use crate::support::{Conn, TestBroker};
+
+/// An hour of a quota may be used at once, and of mutations two.
+const WINDOWS: [(&str, &str); 4] = [
+    ("quota.window.num", "2"),
+    ("quota.window.size.seconds", "3600"),
+    ("controller.quota.window.num", "2"),
+    ("controller.quota.window.size.seconds", "3600"),
+];
+const ANONYMOUS: (&str, Option<&str>) = ("user", Some("ANONYMOUS"));
+const SOON: Duration = Duration::from_secs(60);
+
+/// A request on a connection of its own, since one that was throttled is paused.
+async fn call<R: Request>(broker: &TestBroker, request: &R, version: i16) -> R::Response {
+    call_on(&mut broker.connect().await, request, version).await
+}
+
+async fn call_on<R: Request>(conn: &mut Conn, request: &R, version: i16) -> R::Response {
+    tokio::time::timeout(SOON, conn.call(request, version)).await.unwrap()
+}
+
+fn entry(parts: &[(&str, Option<&str>)], key: &str, value: Option<f64>) -> EntryData {
+    let entity = parts.iter().map(|(entity_type, name)| EntityData {
+        entity_type: Str::copy(entity_type),
+        entity_name: name.map(Str::copy),
+    });
+    let op = OpData { key: Str::copy(key), value: value.unwrap_or(0.0), remove: value.is_none() };
+    EntryData { entity: entity.collect(), ops: vec![op] }
+}
+
+async fn set(broker: &TestBroker, part: (&str, Option<&str>), key: &str, value: Option<f64>) {
+    let request = AlterClientQuotasRequest {
+        entries: vec![entry(&[part], key, value)],
+        validate_only: false,
+    };
+    assert_eq!(call(broker, &request, 1).await.entries[0].error_code, 0);
+}

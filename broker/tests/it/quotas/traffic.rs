@@ -1,0 +1,100 @@
+//! Bytes, time and connections.
+
+use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
+use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
+use protocol::messages::{FetchRequest, FetchResponse, MetadataRequest, ProduceRequest};
+use protocol::records::{BatchBuilder, Compression};
+use tokio::io::AsyncReadExt;
+use tokio::net::TcpStream;
+
+use super::{ANONYMOUS, SOON, WINDOWS, call, call_on, set};
+use crate::support::TestBroker;
+
+/// A quota of one byte a second lets one such request through.
+pub(super) fn produce(acks: i16) -> ProduceRequest {
+    let mut batch = BatchBuilder::new(Compression::None);
+    batch.append(0, None, Some(&[0; 3000]), &[]).unwrap();
+    let data = PartitionProduceData { index: 0, records: Some(batch.build().unwrap()) };
+    let topic =
+        TopicProduceData { name: "t".into(), partition_data: vec![data], ..Default::default() };
+    ProduceRequest { acks, timeout_ms: 10_000, topic_data: vec![topic], ..Default::default() }
+}
+
+fn fetch(fetch_offset: i64) -> FetchRequest {
+    let partition =
+        FetchPartition { fetch_offset, partition_max_bytes: 1 << 20, ..Default::default() };
+    let topic = FetchTopic { topic: "t".into(), partitions: vec![partition], ..Default::default() };
+    FetchRequest { topics: vec![topic], ..Default::default() }
+}
+
+fn bytes(response: &FetchResponse) -> usize {
+    response.responses.iter().flat_map(|topic| &topic.partitions).map(|p| p.records.len()).sum()
+}
+
+async fn start() -> TestBroker {
+    let broker = TestBroker::start(&WINDOWS).await;
+    broker.create(&[("t", 1)]).await;
+    broker
+}
+
+#[tokio::test]
+async fn a_producer_above_its_quota_is_served_and_throttled() {
+    let broker = start().await;
+    set(&broker, ("client-id", Some("another")), "producer_byte_rate", Some(1.0)).await;
+    for _ in 0..2 {
+        assert_eq!(call(&broker, &produce(1), 9).await.throttle_time_ms, 0);
+    }
+    set(&broker, ("client-id", None), "producer_byte_rate", Some(1.0)).await;
+    let mut conn = broker.connect().await;
+    conn.send(&produce(0), 9).await;
+    assert!(call_on(&mut conn, &produce(-1), 9).await.throttle_time_ms > 0);
+    let throttled = call(&broker, &produce(1), 3).await;
+    assert!(throttled.throttle_time_ms > 0);
+    assert_eq!(throttled.responses[0].partition_responses[0].base_offset, 4);
+    set(&broker, ("client-id", None), "producer_byte_rate", None).await;
+    assert_eq!(call(&broker, &produce(1), 9).await.throttle_time_ms, 0);
+}
+
+#[tokio::test]
+async fn a_throttled_fetch_gets_no_records_and_is_not_counted() {
+    let broker = start().await;
+    for _ in 0..2 {
+        call(&broker, &produce(-1), 9).await;
+    }
+    set(&broker, ANONYMOUS, "consumer_byte_rate", Some(1.0)).await;
+    let first = call(&broker, &fetch(0), 12).await;
+    assert_eq!(first.throttle_time_ms, 0);
+    assert!((3000..=3600).contains(&bytes(&first)), "{}", bytes(&first));
+    for _ in 0..3 {
+        let throttled = call(&broker, &fetch(1), 12).await;
+        assert!(throttled.throttle_time_ms > 0 && throttled.responses.is_empty());
+    }
+    // Enough for two batches, but not if those that were refused had been counted.
+    set(&broker, ANONYMOUS, "consumer_byte_rate", Some(2.0)).await;
+    let second = call(&broker, &fetch(1), 12).await;
+    assert!(second.throttle_time_ms == 0 && bytes(&second) > 3000);
+}
+
+#[tokio::test]
+async fn time_above_the_quota_throttles_any_request_for_a_window_at_most() {
+    let broker = start().await;
+    call(&broker, &produce(-1), 9).await;
+    set(&broker, ANONYMOUS, "request_percentage", Some(1e-15)).await;
+    let metadata = call(&broker, &MetadataRequest::default(), 12).await;
+    assert_eq!((metadata.throttle_time_ms, metadata.brokers.len()), (3_600_000, 1));
+    let fetched = call(&broker, &fetch(0), 12).await;
+    assert_eq!((fetched.throttle_time_ms, bytes(&fetched)), (3_600_000, 0));
+}
+
+#[tokio::test]
+async fn connections_above_the_quota_of_their_address_are_closed() {
+    let broker = TestBroker::start(&[("quota.window.num", "1")]).await;
+    set(&broker, ("ip", Some("127.0.0.1")), "connection_creation_rate", Some(1.0)).await;
+    let mut ends = tokio::task::JoinSet::new();
+    for _ in 0..20 {
+        let mut stream = TcpStream::connect(("127.0.0.1", broker.port())).await.unwrap();
+        ends.spawn(async move { stream.read(&mut [0]).await.unwrap() });
+    }
+    let read = tokio::time::timeout(SOON, ends.join_next()).await.unwrap();
+    assert_eq!(read.unwrap().unwrap(), 0);
+}
