@@ -3,6 +3,8 @@
 //! [`resource`] is the kind. [`Cluster`] and [`ClusterSpec`] of this module itself are those of release 0.1.
 
 mod kind;
+pub mod listener;
+pub mod network;
 mod released;
 pub mod resource;
 pub mod security;

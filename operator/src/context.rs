@@ -4,10 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crds::Topic;
-use kube::Client;
+use crds::cluster::resource::Cluster;
 use kube::core::DeserializeGuard;
 use kube::runtime::events::Reporter;
 use kube::runtime::reflector::Store;
+use kube::{Client, ResourceExt as _};
 
 use crate::api::ApiFailure;
 use crate::app_library::AppLibrary;
@@ -23,7 +24,7 @@ use crate::tenure::Tenure;
 use crate::topic::Others;
 
 /// Longest wait for an answer of a worker's HTTP port.
-const HTTP_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const HTTP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What every reconcile may use.
 pub(crate) struct Context {
@@ -73,6 +74,17 @@ impl Context {
             others: Others::default(),
             apps: None,
         })
+    }
+
+    /// The HTTP client for the brokers and workers of a cluster that has an authority: it trusts that, and presents the operator's
+    /// certificate.
+    pub(crate) async fn https(
+        &self,
+        cluster: &Cluster,
+    ) -> Result<Option<reqwest::Client>, ApiFailure> {
+        let (namespace, name) = (cluster.namespace().unwrap_or_default(), cluster.name_any());
+        let address = self.kafka.prepare(&self.client, &namespace, &name).await?;
+        Ok(self.kafka.https(&address))
     }
 
     /// Whether this operator still looks after the objects of a namespace: asked right before something is restarted, moved or

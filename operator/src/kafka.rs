@@ -1,23 +1,21 @@
-//! The door to Kafka: one client for each cluster, and the few questions and orders that the operator has.
+//! One client for each cluster, and the few questions and orders that the operator has.
 //!
 //! Timeouts are short: a reconcile does not wait for a broker, it comes back.
 
-use std::collections::{BTreeMap, HashMap};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+mod clients;
+mod login;
+
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use client::{Admin, ApiError, Client, ClientConfig, ClientError, ConfigOp, NewTopic, RaftVoter};
+use client::{Admin, ApiError, ClientError, ConfigOp, NewTopic, RaftVoter};
 use protocol::ErrorCode;
 
+pub(crate) use self::clients::KafkaClients;
+pub(crate) use self::login::{OPERATOR_NAME, client_properties, operator_subject};
 use crate::app_library::{AppLibrary, ResetFailure};
 use crate::config::AppProblem;
 
-/// Longest time for one order, retries included, in milliseconds.
-const RETRY_TIMEOUT_MS: u32 = 5_000;
-/// Longest wait for one answer, in milliseconds.
-const REQUEST_TIMEOUT_MS: u32 = 5_000;
-/// Clients kept at once; one past it is made and thrown away each time.
-const MAX_CLIENTS: usize = 256;
 /// Longest time for a whole order.
 const ORDER_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -102,10 +100,6 @@ impl From<KeyChange> for ConfigOp {
         }
     }
 }
-
-/// One client for each cluster, by its bootstrap address.
-#[derive(Debug, Default)]
-pub(crate) struct KafkaClients(Mutex<HashMap<String, Client>>);
 
 impl KafkaClients {
     /// Whether brokers answer at an address, and what they say of the cluster.
@@ -251,29 +245,6 @@ impl KafkaClients {
         within(unless(order, ErrorCode::VOTER_NOT_FOUND)).await
     }
 
-    /// Throws a cluster's client away.
-    pub(crate) fn forget(&self, address: &str) {
-        self.lock().remove(address);
-    }
-
-    fn admin(&self, address: &str) -> Admin {
-        let mut clients = self.lock();
-        if let Some(client) = clients.get(address) {
-            return client.admin();
-        }
-        let config = ClientConfig {
-            retry_timeout_ms: RETRY_TIMEOUT_MS,
-            request_timeout_ms: REQUEST_TIMEOUT_MS,
-            ..ClientConfig::new(address).with_client_id("vltava-operator")
-        };
-        let client = Client::new(config);
-        let admin = client.admin();
-        if clients.len() < MAX_CLIENTS {
-            clients.insert(address.to_owned(), client);
-        }
-        admin
-    }
-
     async fn overrides(
         &self,
         admin: &Admin,
@@ -284,17 +255,14 @@ impl KafkaClients {
         let own = entries?.into_iter().filter(client::ConfigEntry::is_of_topic);
         Ok(own.map(|e| (e.name, e.value.unwrap_or_default())).collect())
     }
-
-    fn lock(&self) -> MutexGuard<'_, HashMap<String, Client>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 fn count(number: Option<usize>) -> i32 {
     i32::try_from(number.unwrap_or(0)).unwrap_or(i32::MAX)
 }
 
-async fn within<T, E: Into<KafkaFailure>>(
+/// An order that ends in time.
+pub(crate) async fn within<T, E: Into<KafkaFailure>>(
     order: impl Future<Output = Result<T, E>>,
 ) -> Result<T, KafkaFailure> {
     match tokio::time::timeout(ORDER_TIMEOUT, order).await {

@@ -44,6 +44,9 @@ impl ClusterFound {
         name: &str,
     ) -> Result<Option<Self>, ApiFailure> {
         let found = api::get::<Cluster>(&ctx.client, namespace, name).await?;
+        if found.is_some() {
+            ctx.kafka.prepare(&ctx.client, namespace, name).await?;
+        }
         Ok(found.map(|found| {
             let conditions =
                 found.status.as_ref().map(|s| s.conditions.as_slice()).unwrap_or_default();

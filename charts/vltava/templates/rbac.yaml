@@ -34,9 +34,22 @@ rules:
   - apiGroups: [apps]
     resources: [statefulsets]
     verbs: [get, list, watch, create, patch, delete]
+  # delete: the Services of listeners and brokers that have been removed.
   - apiGroups: [""]
     resources: [services]
-    verbs: [list, watch, create, patch]
+    verbs: [list, watch, create, patch, delete]
+  # Listeners that clients reach by host names. These objects go with their Services.
+  - apiGroups: [networking.k8s.io]
+    resources: [ingresses]
+    verbs: [create, patch]
+  - apiGroups: [gateway.networking.k8s.io]
+    resources: [tlsroutes]
+    verbs: [create, patch]
+  # Authorities, the certificates of brokers, and the logins of Users. The operator reads a Secret by its name, and lists and watches only
+  # those with its own labels.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [get, list, watch, create, update, patch, delete]
   # get: what a cluster began with, and that it exists, is in a ConfigMap that outlives it.
   - apiGroups: [""]
     resources: [configmaps]
@@ -53,7 +66,7 @@ rules:
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [create, patch]
-  # Connect workers that mount Secrets admit only one another and the operator.
+  # Who reaches protected brokers, and Connect workers that mount Secrets.
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
     verbs: [get, create, patch, delete]

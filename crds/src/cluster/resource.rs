@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::listener::Listener;
 use super::security::{Security, SecurityStatus};
 use super::{Brokers, ClusterRebalance, OPERATOR_KEYS};
 use crate::config;
@@ -41,6 +42,10 @@ super::kind::cluster! {
         /// Encryption, authentication and authorization.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub security: Option<Security>,
+        /// Further listeners of a protected cluster, beside `scram` and `mtls`: for clients outside Kubernetes, or with tokens.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(length(max = 16), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
+        pub listeners: Vec<Listener>,
         /// Labels, placement and other settings of the pods.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub pod: Option<PodSettings>,

@@ -7,8 +7,10 @@ use kube::Client;
 use super::existing::broker_id;
 use super::identity::Identity;
 use super::names;
+use super::security::Stage;
 use crate::api::{self, ApiFailure};
 use crate::kafka::KafkaClients;
+use crate::pki::authority::Authority;
 use crate::safety::{KnownCluster, LiveBrokers, Witnesses};
 use crate::workload::{ADMIN_PORT, KAFKA_PORT, PodState, pod_state};
 
@@ -18,6 +20,7 @@ pub(crate) struct Parts {
     pub(crate) sets: Vec<StatefulSet>,
     pub(crate) pods: Vec<Pod>,
     identity: Option<ConfigMap>,
+    authority: Option<Authority>,
 }
 
 /// Reads it.
@@ -32,7 +35,39 @@ pub(crate) async fn look(
         api::list::<Pod>(client, namespace, &labels),
         api::get::<ConfigMap>(client, namespace, &identity),
     )?;
-    Ok(Parts { sets, pods, identity })
+    let authority = authority(client, (name, namespace), identity.as_ref()).await?;
+    Ok(Parts { sets, pods, identity, authority })
+}
+
+/// The authority of a cluster, and whether its brokers are to be reached over TLS.
+pub(crate) async fn credentials(
+    client: &Client,
+    namespace: &str,
+    name: &str,
+) -> Result<(Option<Authority>, bool), ApiFailure> {
+    let identity = api::get::<ConfigMap>(client, namespace, &names::identity(name)).await?;
+    let authority = authority(client, (name, namespace), identity.as_ref()).await?;
+    Ok((authority, is_tls(identity.as_ref())))
+}
+
+/// The authority of a cluster. One that has never been protected needs no right to Secrets, which an older role does not give.
+pub(super) async fn authority(
+    client: &Client,
+    (name, namespace): (&str, &str),
+    identity: Option<&ConfigMap>,
+) -> Result<Option<Authority>, ApiFailure> {
+    match Authority::load(client, namespace, name).await {
+        Err(failure) if failure.is_refusal() && stage(identity).is_none() => Ok(None),
+        result => result,
+    }
+}
+
+fn stage(identity: Option<&ConfigMap>) -> Option<Stage> {
+    Identity::read(identity?)?.noted.security
+}
+
+fn is_tls(identity: Option<&ConfigMap>) -> bool {
+    stage(identity).is_some_and(Stage::is_tls)
 }
 
 impl Parts {
@@ -42,7 +77,8 @@ impl Parts {
         clients: (&'a reqwest::Client, &'a KafkaClients),
         cluster: (&str, &str),
     ) -> LiveBrokers<'a> {
-        brokers(clients, cluster, (&self.sets, &self.pods, self.identity.as_ref()))
+        let parts = (self.sets.as_slice(), self.pods.as_slice(), self.identity.as_ref());
+        brokers(clients, cluster, parts, self.authority.as_ref())
     }
 }
 
@@ -51,7 +87,10 @@ pub(super) fn brokers<'a>(
     (http, kafka): (&'a reqwest::Client, &'a KafkaClients),
     (name, namespace): (&str, &str),
     (sets, pods, identity): (&[StatefulSet], &[Pod], Option<&ConfigMap>),
+    authority: Option<&Authority>,
 ) -> LiveBrokers<'a> {
+    let address = names::bootstrap(name, namespace);
+    kafka.log_in(&address, authority, is_tls(identity));
     let host = |id: i32| (id, names::host(name, id, namespace));
     let ids = || sets.iter().filter_map(broker_id);
     let ready = |id: &i32| {
@@ -62,7 +101,8 @@ pub(super) fn brokers<'a>(
     LiveBrokers {
         http,
         kafka,
-        address: names::bootstrap(name, namespace),
+        https: kafka.brokers_https(&address),
+        address,
         hosts: ids().map(host).collect(),
         ready: ids().filter(ready).collect(),
         admin_port: ADMIN_PORT,

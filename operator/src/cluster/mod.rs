@@ -20,6 +20,7 @@ mod limit;
 mod names;
 mod perform;
 mod plan;
+mod security;
 mod situation;
 mod status;
 mod turns;
@@ -45,7 +46,7 @@ use crate::safety::Brokers;
 use crate::stuck_pods;
 use crate::verdict::Verdict;
 
-pub(crate) use access::look;
+pub(crate) use access::{credentials, look};
 pub(crate) use defaults::copies_of_new_topics;
 pub(crate) use existing::broker_id;
 pub(crate) use forecast::foresee;
@@ -99,8 +100,9 @@ async fn reconcile(seen: &Cluster, ctx: &Context) -> Result<Outcome<ClusterStatu
     stuck_pods::delete(ctx, &wanted.namespace, &with_volumes(&wanted.name, &live), &live.pods)
         .await?;
     let parts = (live.sets.as_slice(), live.pods.as_slice(), live.identity.as_ref());
-    let brokers =
-        access::brokers((&ctx.http, &ctx.kafka), (&wanted.name, &wanted.namespace), parts);
+    let cluster = (name.as_str(), namespace.as_str());
+    let authority = access::authority(&ctx.client, cluster, live.identity.as_ref()).await?;
+    let brokers = access::brokers((&ctx.http, &ctx.kafka), cluster, parts, authority.as_ref());
     limit::lift(ctx, &wanted, &live, &brokers).await?;
     let pass = step(object, ctx, &wanted, &live, &brokers).await?;
     let mut status = ClusterStatus::from(status::observe(&wanted, &live));

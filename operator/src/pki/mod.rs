@@ -5,7 +5,10 @@
 //! sign another one. The Secret holds the CAs of this certificate and of the one before, so that operators that
 //! have not read the new one yet are trusted still. The leader makes and renews it ([`secret`]); every operator
 //! serves with it ([`serving`]).
+//!
+//! The certificates of clusters are another matter: see [`authority`].
 
+pub(crate) mod authority;
 mod certificate;
 mod secret;
 mod serving;

@@ -46,7 +46,8 @@ pub(crate) async fn foresee(
     let change = change::change(&wanted, &live);
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
     let parts = (live.sets.as_slice(), live.pods.as_slice(), live.identity.as_ref());
-    let brokers = access::brokers((http, kafka), (&name, &namespace), parts);
+    let authority = access::authority(client, (&name, &namespace), live.identity.as_ref()).await?;
+    let brokers = access::brokers((http, kafka), (&name, &namespace), parts, authority.as_ref());
     let asked = tokio::time::timeout(BROKERS_TIMEOUT, toll::ask(&change, &brokers)).await;
     let toll = asked.unwrap_or_else(|_| toll::nobody_said(BROKERS_TIMEOUT));
     Ok(words::sentences(&change, &toll, edited))

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use k8s_openapi::api::core::v1::ConfigMap;
 
 use super::super::names;
+use super::super::security::Stage;
 use super::{Identity, Noted};
 
 const CLUSTER_ID: &str = "clusterId";
@@ -17,6 +18,7 @@ const BROKERS: &str = "brokers";
 const STRICT: &str = "strictMinimum";
 const REPLICATED: &str = "replicated";
 const LIMITED: &str = "limited";
+const SECURITY: &str = "security";
 const TRUE: &str = "true";
 
 type Data = BTreeMap<String, String>;
@@ -39,6 +41,7 @@ impl Identity {
             strict: is_true(STRICT),
             replicated: is_true(REPLICATED),
             limited: is_true(LIMITED),
+            security: data.get(SECURITY).map(|text| Stage::read(text)),
         };
         Some(Self { cluster_id, voters, noted })
     }
@@ -58,6 +61,7 @@ impl Identity {
             (STRICT, noted.strict.then(|| TRUE.to_owned())),
             (REPLICATED, noted.replicated.then(|| TRUE.to_owned())),
             (LIMITED, noted.limited.then(|| TRUE.to_owned())),
+            (SECURITY, noted.security.map(Stage::text)),
         ];
         all.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?))).collect()
     }
@@ -75,7 +79,8 @@ impl Identity {
     pub(crate) fn changes(&self, config_map: &ConfigMap) -> BTreeMap<String, Option<String>> {
         let (wanted, none) = (self.data(), Data::new());
         let there = config_map.data.as_ref().unwrap_or(&none);
-        let own = [FOUNDED, METADATA_OFFSET, VOTERS_NOW, BROKERS, STRICT, REPLICATED, LIMITED];
+        let own =
+            [FOUNDED, METADATA_OFFSET, VOTERS_NOW, BROKERS, STRICT, REPLICATED, LIMITED, SECURITY];
         let gone = own.into_iter().filter(|key| there.contains_key(*key));
         let gone = gone.filter(|key| !wanted.contains_key(*key));
         let mut changes: BTreeMap<String, Option<String>> =

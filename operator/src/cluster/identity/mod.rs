@@ -171,6 +171,7 @@ impl Identity {
         let noted = Noted {
             brokers: self.noted.brokers.clone(),
             replicated: self.noted.replicated,
+            security: self.noted.security,
             ..Noted::default()
         };
         Self { cluster_id: self.cluster_id.clone(), voters: vec![id], noted }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Identity;
+use crate::cluster::security::Stage;
 use crate::safety::QuorumAnswer;
 
 /// What has been noted of a cluster. Nothing in it is needed to go on; each part keeps a mistake from being made.
@@ -22,6 +23,8 @@ pub(crate) struct Noted {
     pub(crate) replicated: bool,
     /// Whether the operator has limited what moves may take, as the spec asked.
     pub(crate) limited: bool,
+    /// The modes of its brokers, once it has been protected.
+    pub(crate) security: Option<Stage>,
 }
 
 impl Identity {

@@ -1,4 +1,5 @@
 use super::*;
+use crate::cluster::security::Stage;
 use crate::safety::{QuorumAnswer, QuorumMember};
 
 fn traces<'a>(config_map: Option<&'a ConfigMap>, sets: &'a [StatefulSet]) -> Traces<'a> {
@@ -53,6 +54,7 @@ fn what_is_written_down_counts_whatever_is_wanted_now() {
         strict: true,
         replicated: true,
         limited: true,
+        security: Some(Stage::read("optional,required")),
     };
     for noted in [Noted::default(), noted] {
         let written = Identity { noted, ..identity("abc", &[0, 1, 2]) };

@@ -108,6 +108,13 @@ impl LiveBrokers<'_> {
         self.ready.iter().chain(self.hosts.keys()).copied().find(|id| !asked.contains(id))
     }
 
+    fn request(&self, method: Method, host: &str, path: &str) -> reqwest::RequestBuilder {
+        let (scheme, client) =
+            self.https.as_ref().map_or(("http", self.http), |tls| ("https", tls));
+        let url = format!("{scheme}://{host}:{}{path}", self.admin_port);
+        client.request(method, url).timeout(ASK_TIMEOUT)
+    }
+
     /// Asks one broker. After an error somebody else may still answer.
     async fn one<T: DeserializeOwned>(
         &self,
@@ -115,8 +122,7 @@ impl LiveBrokers<'_> {
         host: &str,
         path: &str,
     ) -> Result<Said<T>, NoAnswer> {
-        let url = format!("http://{host}:{}{path}", self.admin_port);
-        let sent = self.http.request(method, url).timeout(ASK_TIMEOUT).send().await;
+        let sent = self.request(method, host, path).send().await;
         let answer = sent.map_err(|e| NoAnswer::of(&e))?;
         let status = answer.status();
         // A broker of an older release does not know each path.
@@ -170,8 +176,7 @@ impl LiveBrokers<'_> {
 
     /// What a broker of an older release says of the metadata quorum, which only its active controller does.
     async fn quorum_of(&self, host: &str) -> Result<QuorumAnswer, NoAnswer> {
-        let url = format!("http://{host}:{}{QUORUM}", self.admin_port);
-        let sent = self.http.get(url).timeout(ASK_TIMEOUT).send().await;
+        let sent = self.request(Method::GET, host, QUORUM).send().await;
         let answer = sent.and_then(reqwest::Response::error_for_status);
         let body = answer.map_err(|e| NoAnswer::of(&e))?.bytes().await;
         let body = body.map_err(|e| NoAnswer::of(&e))?;

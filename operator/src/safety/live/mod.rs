@@ -16,6 +16,8 @@ use crate::kafka::{KafkaClients, KafkaFailure};
 /// Where a cluster's brokers are.
 pub(crate) struct LiveBrokers<'a> {
     pub(crate) http: &'a reqwest::Client,
+    /// What `/safety/` is asked with instead, if the brokers are protected.
+    pub(crate) https: Option<reqwest::Client>,
     pub(crate) kafka: &'a KafkaClients,
     /// Bootstrap address.
     pub(crate) address: String,

@@ -49,6 +49,7 @@ fn three<'a>(
 ) -> LiveBrokers<'a> {
     LiveBrokers {
         http,
+        https: None,
         kafka,
         address: String::new(),
         hosts: (0..3).map(|id| (id, "127.0.0.1".to_owned())).collect(),

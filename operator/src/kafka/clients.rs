@@ -1,0 +1,128 @@
+//! The operator's clients, one for each cluster, logged in where that is needed.
+
+use std::collections::HashMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use client::{Admin, Client, ClientConfig};
+use k8s_openapi::jiff::Timestamp;
+
+use super::login::Login;
+use crate::api::ApiFailure;
+use crate::cluster;
+use crate::pki::authority::Authority;
+
+/// Longest time for one order, retries included, in milliseconds.
+const RETRY_TIMEOUT_MS: u32 = 5_000;
+/// Longest wait for one answer, in milliseconds.
+const REQUEST_TIMEOUT_MS: u32 = 5_000;
+/// From this number of clusters on, those that have not been used lately are thrown away.
+const MAX_CLUSTERS: usize = 256;
+/// How long [`KafkaClients::prepare`] relies on what was read. The Cluster's own controller brings each change at once.
+const MAX_AGE: Duration = Duration::from_secs(60);
+
+/// One client for each cluster, by the address of its internal listener.
+#[derive(Debug, Default)]
+pub(crate) struct KafkaClients(Mutex<HashMap<String, Entry>>);
+
+#[derive(Debug, Default)]
+struct Entry {
+    login: Option<Login>,
+    /// Whether all brokers take TLS, and will go on doing so.
+    is_tls: bool,
+    client: Option<Client>,
+    read_at: Option<Instant>,
+}
+
+impl Entry {
+    fn is_fresh(&self) -> bool {
+        self.read_at.is_some_and(|at| at.elapsed() < MAX_AGE)
+    }
+}
+
+impl KafkaClients {
+    /// Finds out how a cluster is logged in to, unless that was done lately. Gives the address that all other methods take.
+    pub(crate) async fn prepare(
+        &self,
+        client: &kube::Client,
+        namespace: &str,
+        name: &str,
+    ) -> Result<String, ApiFailure> {
+        let address = cluster::bootstrap(name, namespace);
+        let is_fresh = || self.lock().get(&address).is_some_and(Entry::is_fresh);
+        if !is_fresh() {
+            let (authority, is_tls) = cluster::credentials(client, namespace, name).await?;
+            // The Cluster's controller may have brought something newer meanwhile.
+            if !is_fresh() {
+                self.log_in(&address, authority.as_ref(), is_tls);
+            }
+        }
+        Ok(address)
+    }
+
+    /// Uses this authority for a cluster from now on; with `is_tls` also for its brokers.
+    pub(crate) fn log_in(&self, address: &str, authority: Option<&Authority>, is_tls: bool) {
+        let now = Timestamp::now();
+        let mut entries = self.lock();
+        let entry = entry(&mut entries, address);
+        let is_current = match (&entry.login, authority) {
+            (Some(login), Some(authority)) => login.is_current(authority, now),
+            (login, authority) => login.is_none() && authority.is_none(),
+        };
+        if !is_current {
+            let login = authority.map(|authority| Login::new(authority, now)).transpose();
+            entry.login = login.unwrap_or_else(|error| {
+                tracing::warn!(address, %error, "the operator cannot log in to a cluster");
+                None
+            });
+        }
+        if !is_current || entry.is_tls != is_tls {
+            entry.client = None;
+        }
+        entry.is_tls = is_tls;
+        entry.read_at = Some(Instant::now());
+    }
+
+    /// The admin client of a cluster for which [`Self::prepare`] was called, as [`crate::references::ClusterFound`] does.
+    pub(crate) fn admin(&self, address: &str) -> Admin {
+        let mut entries = self.lock();
+        let Entry { login, is_tls, client, .. } = entry(&mut entries, address);
+        let connect = || {
+            let config = ClientConfig {
+                retry_timeout_ms: RETRY_TIMEOUT_MS,
+                request_timeout_ms: REQUEST_TIMEOUT_MS,
+                ..ClientConfig::new(address).with_client_id("vltava-operator")
+            };
+            let security = login.as_ref().filter(|_| *is_tls).map(|login| login.security.clone());
+            Client::with_security(config, security.unwrap_or_default())
+        };
+        client.get_or_insert_with(connect).admin()
+    }
+
+    /// The HTTP client that presents the operator's certificate, if the cluster has an authority.
+    pub(crate) fn https(&self, address: &str) -> Option<reqwest::Client> {
+        Some(self.lock().get(address)?.login.as_ref()?.https.clone())
+    }
+
+    /// [`Self::https`], if the brokers' admin ports are to be asked over TLS.
+    pub(crate) fn brokers_https(&self, address: &str) -> Option<reqwest::Client> {
+        let is_tls = self.lock().get(address)?.is_tls;
+        self.https(address).filter(|_| is_tls)
+    }
+
+    /// Throws a cluster's client away.
+    pub(crate) fn forget(&self, address: &str) {
+        self.lock().remove(address);
+    }
+
+    fn lock(&self) -> MutexGuard<'_, HashMap<String, Entry>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn entry<'a>(entries: &'a mut HashMap<String, Entry>, address: &str) -> &'a mut Entry {
+    if entries.len() >= MAX_CLUSTERS && !entries.contains_key(address) {
+        entries.retain(|_, entry| entry.is_fresh());
+    }
+    entries.entry(address.to_owned()).or_default()
+}

@@ -1,0 +1,162 @@
+//! The certificate authority of one cluster. It signs the certificates of brokers, workers, Users and the operator.
+//!
+//! [`signer`] makes certificates, [`facts`] reads them, [`stored`] keeps the authority in a Secret that no pod mounts, and
+//! [`rotation`] decides when it is renewed or replaced.
+
+mod facts;
+mod key;
+mod rotation;
+mod signer;
+mod stored;
+
+use k8s_openapi::jiff::Timestamp;
+
+pub(crate) use self::facts::Facts;
+pub(crate) use self::rotation::{Progress, Requests};
+pub(crate) use self::signer::{IssueError, Signer};
+pub(crate) use self::stored::{secret_name, secret_text};
+use crate::labels::Map;
+
+/// Key of the trusted certificates in a Secret or a ConfigMap.
+pub(crate) const TRUSTED_KEY: &str = "ca.crt";
+/// Key of the certificate in a Secret.
+pub(crate) const CERTIFICATE_KEY: &str = "tls.crt";
+/// Key of the private key in a Secret.
+pub(crate) const PRIVATE_KEY: &str = "tls.key";
+/// On a Secret that holds a cluster's `ca.crt`: the name of the Cluster.
+pub(crate) const HOLDER_CLUSTER: &str = "vltava.dev/authority";
+/// On such a Secret: the namespace of the Cluster.
+pub(crate) const HOLDER_NAMESPACE: &str = "vltava.dev/authority-namespace";
+
+/// Whom a certificate is for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Subject {
+    /// The name of its principal.
+    pub(crate) common_name: String,
+    /// Host names and IP addresses under which it serves. Without any, the certificate is for a client only.
+    pub(crate) server_names: Vec<String>,
+}
+
+/// A certificate and its key.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct Issued {
+    pub(crate) certificate_pem: String,
+    /// PKCS#8.
+    pub(crate) key_pem: String,
+}
+
+impl std::fmt::Debug for Issued {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Issued").finish_non_exhaustive()
+    }
+}
+
+/// Who signs, and who is trusted beside it while it is replaced.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Authority {
+    signer: Signer,
+    phase: Phase,
+    /// Since when everything that the phase waits for has been verified.
+    verified_at: Option<Timestamp>,
+    /// The values of the annotations that have been acted upon.
+    renewed_for: Option<String>,
+    replaced_for: Option<String>,
+    /// Whether the signer was copied from a person's Secret: the operator does not renew that.
+    is_given: bool,
+    trusted_pem: String,
+}
+
+/// How far a replacement is.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Phase {
+    /// None is under way.
+    Stable,
+    /// Everybody is to trust this one too, which signs nothing yet.
+    Trusting(Signer),
+    /// Certificates are issued anew; the authority with this certificate is still trusted.
+    Issuing(String),
+}
+
+impl Phase {
+    /// As the status shows it.
+    pub(crate) fn name(&self) -> &'static str {
+        match self {
+            Self::Stable => "Stable",
+            Self::Trusting(_) => "Trusting",
+            Self::Issuing(_) => "Issuing",
+        }
+    }
+}
+
+impl Authority {
+    /// The certificates of all authorities that are to be trusted now.
+    pub(crate) fn trusted_pem(&self) -> &str {
+        &self.trusted_pem
+    }
+
+    /// Makes a key and a certificate for it.
+    pub(crate) fn issue(&self, subject: &Subject, now: Timestamp) -> Result<Issued, IssueError> {
+        self.signer.issue(subject, now)
+    }
+
+    /// Whether a certificate may stay. If not it is near its end, of another authority, or has other names.
+    pub(crate) fn is_current(
+        &self,
+        certificate_pem: &str,
+        subject: &Subject,
+        now: Timestamp,
+    ) -> bool {
+        let Some(facts) = Facts::read(certificate_pem) else { return false };
+        let own = self.signer.facts();
+        // No certificate outlasts its authority, so another one would end as early.
+        let lasts = !facts.is_due(now) || facts.not_after >= own.not_after;
+        lasts
+            && facts.not_before >= own.not_before
+            && facts.is_for(subject)
+            && self.signer.has_signed(certificate_pem)
+    }
+
+    /// Who signs now.
+    pub(crate) fn signer(&self) -> &Signer {
+        &self.signer
+    }
+
+    pub(crate) fn phase(&self) -> &Phase {
+        &self.phase
+    }
+
+    /// The same at the beginning of a phase.
+    fn entering(self, signer: Signer, phase: Phase) -> Self {
+        let other = match &phase {
+            Phase::Stable => "",
+            Phase::Trusting(next) => next.certificate_pem(),
+            Phase::Issuing(previous) => previous,
+        };
+        let trusted_pem = format!("{}{other}", signer.certificate_pem());
+        Self { signer, phase, trusted_pem, verified_at: None, ..self }
+    }
+
+    /// An authority that is not being replaced.
+    fn of(signer: Signer) -> Self {
+        Self {
+            trusted_pem: signer.certificate_pem().to_owned(),
+            signer,
+            phase: Phase::Stable,
+            verified_at: None,
+            renewed_for: None,
+            replaced_for: None,
+            is_given: false,
+        }
+    }
+}
+
+/// The labels of every Secret that holds a cluster's `ca.crt`. A replacement of the authority waits for all of them.
+pub(crate) fn holder_labels(namespace: &str, cluster_name: &str) -> Map {
+    Map::from([
+        (HOLDER_CLUSTER.to_owned(), cluster_name.to_owned()),
+        (HOLDER_NAMESPACE.to_owned(), namespace.to_owned()),
+    ])
+}
+
+#[cfg(test)]
+mod tests;

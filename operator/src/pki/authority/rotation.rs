@@ -1,0 +1,105 @@
+//! When an authority is renewed, and the steps by which it is replaced. No I/O.
+//!
+//! A replacement: everybody trusts both ([`Phase::Trusting`]); the new one signs everything anew ([`Phase::Issuing`]); the old one is
+//! dropped. A phase ends when it has been verified, and the overlap has passed since. Each step is one write of the Secret, and all
+//! else follows from that, so the operator may be killed anywhere.
+
+use k8s_openapi::jiff::{SignedDuration, Timestamp};
+
+use super::{Authority, IssueError, Phase, Signer};
+
+/// What the Cluster asks of its authority.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Requests {
+    /// The name of the Cluster.
+    pub(crate) cluster: String,
+    /// The authority in the Secret that the spec names.
+    pub(crate) given: Option<Signer>,
+    /// The values of the annotations.
+    pub(crate) renew: Option<String>,
+    pub(crate) replace: Option<String>,
+    /// Time for applications to read their Secrets again, in each phase.
+    pub(crate) overlap: SignedDuration,
+}
+
+/// What was found of the phase that is under way.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Progress {
+    /// Every broker and every Secret is as far as the phase asks.
+    Verified,
+    /// This one is not.
+    Waiting(String),
+}
+
+impl Authority {
+    /// The first authority of a cluster.
+    pub(crate) fn first(requests: &Requests, now: Timestamp) -> Result<Self, IssueError> {
+        Ok(Self {
+            renewed_for: requests.renew.clone(),
+            replaced_for: requests.replace.clone(),
+            is_given: requests.given.is_some(),
+            ..Self::of(wanted(requests, now)?)
+        })
+    }
+
+    /// The authority after at most one step.
+    pub(crate) fn next(
+        &self,
+        requests: &Requests,
+        progress: &Progress,
+        now: Timestamp,
+    ) -> Result<Self, IssueError> {
+        let (signer, phase) = match &self.phase {
+            Phase::Stable => return self.begin(requests, now),
+            Phase::Trusting(next) => {
+                (next.clone(), Phase::Issuing(self.signer.certificate_pem().to_owned()))
+            }
+            Phase::Issuing(_) => (self.signer.clone(), Phase::Stable),
+        };
+        // Nobody can use an authority that has ended, so nobody is waited for.
+        let has_ended = self.signer.facts().not_after <= now;
+        let is_verified = *progress == Progress::Verified;
+        let is_over = self.overlap_ends(requests).is_some_and(|end| end <= now);
+        if has_ended || (is_verified && is_over) {
+            return Ok(self.clone().entering(signer, phase));
+        }
+        // A broker that restarts meanwhile does not make the overlap begin again.
+        Ok(Self { verified_at: self.verified_at.or(is_verified.then_some(now)), ..self.clone() })
+    }
+
+    /// When the phase that has been verified ends.
+    pub(crate) fn overlap_ends(&self, requests: &Requests) -> Option<Timestamp> {
+        self.verified_at?.saturating_add(requests.overlap).ok()
+    }
+
+    /// Renews the authority or begins to replace it, if there is a reason.
+    fn begin(&self, requests: &Requests, now: Timestamp) -> Result<Self, IssueError> {
+        let is_new = |asked: &Option<String>, done| asked.is_some() && asked != done;
+        let answered = Self {
+            renewed_for: requests.renew.clone().or_else(|| self.renewed_for.clone()),
+            replaced_for: requests.replace.clone().or_else(|| self.replaced_for.clone()),
+            is_given: requests.given.is_some(),
+            ..self.clone()
+        };
+        let is_replaced = match &requests.given {
+            Some(given) => !given.is_same_authority(&self.signer),
+            None => self.is_given || is_new(&requests.replace, &self.replaced_for),
+        };
+        if is_replaced {
+            let next = wanted(requests, now)?;
+            return Ok(answered.entering(self.signer.clone(), Phase::Trusting(next)));
+        }
+        let is_renewed =
+            self.signer.facts().is_due(now) || is_new(&requests.renew, &self.renewed_for);
+        let signer = match &requests.given {
+            Some(given) => given.clone(),
+            None if is_renewed => self.signer.renewed(now)?,
+            None => self.signer.clone(),
+        };
+        Ok(answered.entering(signer, Phase::Stable))
+    }
+}
+
+fn wanted(requests: &Requests, now: Timestamp) -> Result<Signer, IssueError> {
+    requests.given.clone().map_or_else(|| Signer::generate(&requests.cluster, now), Ok)
+}

@@ -1,0 +1,156 @@
+//! An authority's certificate with its key, and the certificates that it makes. No I/O.
+
+use std::time::Duration;
+
+use k8s_openapi::jiff::{SignedDuration, Timestamp};
+use rcgen::{
+    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
+    Issuer, KeyPair, KeyUsagePurpose, SerialNumber, date_time_ymd,
+};
+
+use super::facts::{Facts, with_certificate};
+use super::{Issued, Subject, key};
+
+const AUTHORITY_LIFETIME: SignedDuration = SignedDuration::from_hours(10 * 365 * 24);
+const CERTIFICATE_LIFETIME: SignedDuration = SignedDuration::from_hours(365 * 24);
+/// A clock that is behind must accept a new certificate too.
+const SLACK: SignedDuration = SignedDuration::from_hours(1);
+const END: &str = "-----END CERTIFICATE-----";
+
+/// An authority cannot be used, or a certificate could not be made.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum IssueError {
+    #[error("the authority's certificate is no certificate in PEM")]
+    Certificate,
+    #[error("the certificate may not sign others: it needs CA:TRUE and the usage keyCertSign")]
+    NoAuthority,
+    #[error("the authority's key is no unencrypted RSA, P-256, P-384 or Ed25519 key in PEM")]
+    Key,
+    #[error("the authority's key does not belong to its certificate")]
+    OtherKey,
+    #[error("the authority's certificate has ended at {0}")]
+    Ended(Timestamp),
+    #[error("failed to make a certificate: {0}")]
+    Signing(#[from] rcgen::Error),
+}
+
+/// An authority's certificate and its key.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct Signer {
+    certificate_pem: String,
+    key_pem: String,
+    facts: Facts,
+}
+
+impl std::fmt::Debug for Signer {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Signer").field("subject", &self.facts.subject).finish_non_exhaustive()
+    }
+}
+
+impl Signer {
+    /// Takes the first certificate of a chain, and its key.
+    pub(crate) fn read(chain_pem: &str, key_pem: &str) -> Result<Self, IssueError> {
+        let (first, _) = chain_pem.split_once(END).ok_or(IssueError::Certificate)?;
+        let certificate_pem = format!("{}{END}\n", first.trim_start().replace("\r\n", "\n"));
+        let facts = Facts::read(&certificate_pem).ok_or(IssueError::Certificate)?;
+        if !facts.is_authority {
+            return Err(IssueError::NoAuthority);
+        }
+        if key::read(key_pem).ok_or(IssueError::Key)?.public_key_raw() != facts.public_key {
+            return Err(IssueError::OtherKey);
+        }
+        Ok(Self { certificate_pem, key_pem: key_pem.to_owned(), facts })
+    }
+
+    /// A new authority with a new key. Its name is new too: some verifiers try only the first authority of a name.
+    pub(crate) fn generate(cluster: &str, now: Timestamp) -> Result<Self, IssueError> {
+        let name = format!("vltava {cluster} {:08x}", fastrand::u32(..));
+        Self::self_signed(&name, &KeyPair::generate()?, now)
+    }
+
+    /// The same name and key for another lifetime: whoever trusts one of the two accepts what the other has signed.
+    pub(super) fn renewed(&self, now: Timestamp) -> Result<Self, IssueError> {
+        Self::self_signed(&self.facts.common_name, &self.key()?, now)
+    }
+
+    fn self_signed(name: &str, key: &KeyPair, now: Timestamp) -> Result<Self, IssueError> {
+        let mut params = params(name, &[], (later(now, -SLACK), later(now, AUTHORITY_LIFETIME)))?;
+        params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+        params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
+        Self::read(&params.self_signed(key)?.pem(), &key.serialize_pem())
+    }
+
+    /// Makes a key and a certificate for it, which lies within the authority's own time.
+    pub(crate) fn issue(&self, subject: &Subject, now: Timestamp) -> Result<Issued, IssueError> {
+        if self.facts.not_after <= now {
+            return Err(IssueError::Ended(self.facts.not_after));
+        }
+        let begin = later(now, -SLACK).max(self.facts.not_before);
+        let end = later(now, CERTIFICATE_LIFETIME).min(self.facts.not_after);
+        let mut params = params(&subject.common_name, &subject.server_names, (begin, end))?;
+        params.is_ca = IsCa::ExplicitNoCa;
+        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
+        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
+        if !subject.server_names.is_empty() {
+            params.extended_key_usages.push(ExtendedKeyUsagePurpose::ServerAuth);
+        }
+        let issuer = Issuer::from_ca_cert_pem(&self.certificate_pem, self.key()?)?;
+        let key = KeyPair::generate()?;
+        let certificate_pem = params.signed_by(&key, &issuer)?.pem();
+        Ok(Issued { certificate_pem, key_pem: key.serialize_pem() })
+    }
+
+    /// Whether a certificate carries this authority's name and signature.
+    pub(crate) fn has_signed(&self, certificate_pem: &str) -> bool {
+        let verified = with_certificate(&self.certificate_pem, |own| {
+            with_certificate(certificate_pem, |other| {
+                let is_named = other.issuer().to_string() == self.facts.subject;
+                other.verify_signature(Some(own.public_key())).ok().filter(|()| is_named)
+            })
+        });
+        verified.is_some()
+    }
+
+    /// Whether the other one differs in no more than its time.
+    pub(super) fn is_same_authority(&self, other: &Self) -> bool {
+        self.facts.public_key == other.facts.public_key && self.facts.subject == other.facts.subject
+    }
+
+    pub(crate) fn certificate_pem(&self) -> &str {
+        &self.certificate_pem
+    }
+
+    pub(crate) fn facts(&self) -> &Facts {
+        &self.facts
+    }
+
+    pub(super) fn key_pem(&self) -> &str {
+        &self.key_pem
+    }
+
+    fn key(&self) -> Result<KeyPair, IssueError> {
+        key::read(&self.key_pem).ok_or(IssueError::Key)
+    }
+}
+
+fn later(now: Timestamp, by: SignedDuration) -> Timestamp {
+    now.saturating_add(by).unwrap_or(now)
+}
+
+fn params(
+    name: &str,
+    server_names: &[String],
+    (begin, end): (Timestamp, Timestamp),
+) -> Result<CertificateParams, rcgen::Error> {
+    let mut params = CertificateParams::new(server_names)?;
+    params.distinguished_name = DistinguishedName::new();
+    params.distinguished_name.push(DnType::CommonName, name);
+    let since_1970 = |at: Timestamp| Duration::from_secs(at.as_second().try_into().unwrap_or(0));
+    params.not_before = date_time_ymd(1970, 1, 1) + since_1970(begin);
+    params.not_after = date_time_ymd(1970, 1, 1) + since_1970(end);
+    // By default it comes from the key, and a renewed authority would repeat it.
+    params.serial_number = Some(SerialNumber::from(fastrand::u64(1..)));
+    params.use_authority_key_identifier_extension = true;
+    Ok(params)
+}
