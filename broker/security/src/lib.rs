@@ -6,6 +6,7 @@
 //! | [`mapping`] | which principal a certificate stands for |
 //! | [`acl`] | whether a principal may do an operation on a resource |
 //! | [`sasl`] | whether a client has proved its name |
+//! | [`token`] | how long a delegation token lives, and who may change that |
 //! | [`quota`] | how long a client waits for what it has used |
 //!
 //! It must not know sockets, threads, files or the clock: time is a parameter.
@@ -17,5 +18,6 @@ pub mod mapping;
 pub mod principal;
 pub mod quota;
 pub mod sasl;
+pub mod token;
 
 pub use principal::Principal;

@@ -1,14 +1,81 @@
-//! Salted hashes of users' passwords, as [`crate::table::Table::Credentials`] has them.
+//! Salted hashes of users' passwords, as [`Table::Credentials`] has them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use security::sasl::Mechanism;
+use security::sasl::scram::{Credential, Hash};
 
 use crate::record::MetadataRecord;
+use crate::table::Table;
+
+/// The key of the row that says that the initial users were added. All other keys are `MECHANISM:USER`.
+const INITIAL_USERS: &str = "initial-users";
 
 /// Salted hashes of users' passwords.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct CredentialsImage {}
+pub struct CredentialsImage {
+    users: BTreeMap<Arc<str>, Arc<BTreeMap<Hash, Credential>>>,
+    has_initial_users: bool,
+}
 
 impl CredentialsImage {
-    /// Takes up a row, or its removal.
-    pub(super) fn apply(&mut self, _key: &str, _value: Option<&str>) {}
+    /// A user's credential for one mechanism.
+    pub fn get(&self, user: &str, hash: Hash) -> Option<&Credential> {
+        self.users.get(user)?.get(&hash)
+    }
 
-    pub(super) fn to_records(&self, _records: &mut Vec<MetadataRecord>) {}
+    /// The users who have a credential, by name.
+    pub fn users(&self) -> impl ExactSizeIterator<Item = &str> {
+        self.users.keys().map(|user| &**user)
+    }
+
+    /// Whether [`crate::controller::AddInitialUsers`] has been carried out.
+    pub fn has_initial_users(&self) -> bool {
+        self.has_initial_users
+    }
+
+    /// The record that sets or removes a credential.
+    pub(crate) fn record(
+        user: &str,
+        hash: Hash,
+        credential: Option<&Credential>,
+    ) -> MetadataRecord {
+        let key = format!("{}:{user}", hash.mechanism());
+        match credential {
+            Some(credential) => Table::Credentials.set(key, credential),
+            None => Table::Credentials.remove(key),
+        }
+    }
+
+    pub(crate) fn initial_users_record() -> MetadataRecord {
+        Table::Credentials.set(INITIAL_USERS.to_owned(), &true)
+    }
+
+    /// Takes up a row, or its removal.
+    pub(super) fn apply(&mut self, key: &str, value: Option<&str>) {
+        if key == INITIAL_USERS {
+            self.has_initial_users = value.is_some();
+        }
+        let Some((mechanism, user)) = key.split_once(':') else { return };
+        let Some(hash) = Mechanism::named(mechanism).and_then(Mechanism::scram_hash) else {
+            return;
+        };
+        let credentials = Arc::make_mut(self.users.entry(user.into()).or_default());
+        match value.and_then(Table::read) {
+            Some(credential) => credentials.insert(hash, credential),
+            None => credentials.remove(&hash),
+        };
+        if credentials.is_empty() {
+            self.users.remove(user);
+        }
+    }
+
+    pub(super) fn to_records(&self, records: &mut Vec<MetadataRecord>) {
+        records.extend(self.has_initial_users.then(Self::initial_users_record));
+        for (user, credentials) in &self.users {
+            records
+                .extend(credentials.iter().map(|(hash, of)| Self::record(user, *hash, Some(of))));
+        }
+    }
 }

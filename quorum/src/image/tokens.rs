@@ -1,14 +1,37 @@
-//! Delegation tokens, as [`crate::table::Table::Tokens`] has them.
+//! Delegation tokens, as [`Table::Tokens`] has them: by id, and without their HMAC.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use security::token::DelegationToken;
 
 use crate::record::MetadataRecord;
+use crate::table::Table;
 
 /// Delegation tokens.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct TokensImage {}
+pub struct TokensImage(BTreeMap<Arc<str>, Arc<DelegationToken>>);
 
 impl TokensImage {
-    /// Takes up a row, or its removal.
-    pub(super) fn apply(&mut self, _key: &str, _value: Option<&str>) {}
+    /// The token with this id. It may have expired.
+    pub fn get(&self, id: &str) -> Option<&DelegationToken> {
+        self.0.get(id).map(|token| &**token)
+    }
 
-    pub(super) fn to_records(&self, _records: &mut Vec<MetadataRecord>) {}
+    /// All tokens with their ids.
+    pub fn iter(&self) -> impl Iterator<Item = (&str, &DelegationToken)> {
+        self.0.iter().map(|(id, token)| (&**id, &**token))
+    }
+
+    /// Takes up a row, or its removal.
+    pub(super) fn apply(&mut self, key: &str, value: Option<&str>) {
+        match value.and_then(Table::read) {
+            Some(token) => self.0.insert(key.into(), Arc::new(token)),
+            None => self.0.remove(key),
+        };
+    }
+
+    pub(super) fn to_records(&self, records: &mut Vec<MetadataRecord>) {
+        records.extend(self.iter().map(|(id, token)| Table::Tokens.set(id.to_owned(), token)));
+    }
 }

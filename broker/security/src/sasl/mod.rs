@@ -1,15 +1,19 @@
 //! SASL mechanisms, for clients and for brokers.
 //!
-//! A client steps through a [`ClientExchange`]. A broker reads a client's first message with [`plain`], [`scram`] or [`oauth`], looks up what
-//! it knows of the name, and has the same module check the proof.
+//! A client steps through a [`ClientExchange`]. A broker steps through a [`ServerExchange`], which asks its [`Accounts`] what
+//! is known of the client's name.
 
 mod client;
 pub mod jaas;
 mod mechanism;
+pub mod oauth;
+pub mod plain;
 pub mod scram;
+mod server;
 
 pub use client::ClientExchange;
 pub use mechanism::Mechanism;
+pub use server::{Accounts, Proved, Refusal, ScramAccount, ServerExchange, Step};
 
 /// Why an exchange has failed. No variant holds a part of a message that can be secret.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

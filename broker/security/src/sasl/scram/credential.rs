@@ -35,7 +35,7 @@ impl Credential {
     /// A credential for a name that has none, so that its login looks like one with a wrong password. No password fits it. Its salt is
     /// the same whenever `secret` and `user` are.
     pub fn decoy(hash: Hash, secret: &[u8], user: &str) -> Self {
-        let salt = salt_of(&hash.hmac(secret, user.as_bytes()));
+        let salt = derived_salt(hash, secret, user);
         let (stored_key, server_key) = (vec![0; hash.output_len()], vec![0; hash.output_len()]);
         Self { iterations: DEFAULT_ITERATIONS, salt, stored_key, server_key }
     }
@@ -52,15 +52,20 @@ impl Credential {
 
     /// Whether this is the credential of `password`. It takes milliseconds.
     pub fn is_of(&self, hash: Hash, password: &str) -> bool {
-        let other = Self::of_password(hash, password, &self.salt, self.iterations);
-        other.stored_key.ct_eq(&self.stored_key).into()
+        self.with_password(hash, password).stored_key.ct_eq(&self.stored_key).into()
+    }
+
+    /// The credential of another password with the same salt and iterations. It takes milliseconds.
+    #[must_use]
+    pub fn with_password(&self, hash: Hash, password: &str) -> Self {
+        Self::of_password(hash, password, &self.salt, self.iterations)
     }
 }
 
-/// A salt that looks like those of Kafka's tools: 25 digits of base 36.
-pub(crate) fn salt_of(random: &[u8]) -> Vec<u8> {
+/// A salt that depends on `secret` and `user` alone, and looks like those of Kafka's tools: 25 digits of base 36.
+pub(crate) fn derived_salt(hash: Hash, secret: &[u8], user: &str) -> Vec<u8> {
     let digit = |byte: &u8| char::from_digit(u32::from(*byte) % 36, 36).unwrap_or('0') as u8;
-    random.iter().take(25).map(digit).collect()
+    hash.hmac(secret, user.as_bytes()).iter().take(25).map(digit).collect()
 }
 
 impl fmt::Debug for Credential {

@@ -2,11 +2,12 @@
 
 pub(super) mod client;
 mod credential;
+mod initial;
 mod last_salted;
 mod server;
 #[cfg(test)]
 mod tests;
-mod text;
+pub(super) mod text;
 
 use std::num::NonZeroU32;
 use std::ops::RangeInclusive;
@@ -16,6 +17,7 @@ use ring::{digest, hmac, pbkdf2};
 use super::Mechanism;
 
 pub use credential::Credential;
+pub use initial::{InitialUser, InitialUserError};
 pub use last_salted::LastSalted;
 pub use server::{Challenge, ClientFirst};
 

@@ -58,19 +58,20 @@ impl ClientFirst {
         self.is_token
     }
 
-    /// Asks for the password of `credential`. That of `previous` is accepted too, if both are salted alike. `random` is used once.
+    /// Asks for the password of `credential`. Those of `others` are accepted too, if they are salted alike. `random` is used once.
     pub fn challenge(
         self,
         hash: Hash,
         credential: Credential,
-        previous: Option<Credential>,
+        others: impl IntoIterator<Item = Credential>,
         random: &str,
     ) -> Challenge {
         let nonce = format!("{}{random}", self.nonce);
         let (salt, iterations) = (encode(&credential.salt), credential.iterations);
         let message = format!("r={nonce},s={salt},i={iterations}");
-        let previous = previous.filter(|previous| previous.is_salted_like(&credential));
-        let credentials = [credential].into_iter().chain(previous).collect();
+        let alike = others.into_iter().filter(|other| other.is_salted_like(&credential));
+        let mut credentials: Vec<_> = alike.collect();
+        credentials.push(credential);
         Challenge { hash, first: self, nonce, message, credentials }
     }
 }

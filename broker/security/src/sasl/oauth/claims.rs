@@ -1,0 +1,106 @@
+//! What a listener expects of a token's claims.
+
+use serde_json::{Map, Value};
+
+use super::{KeySet, Token, TokenError};
+use crate::sasl::Proved;
+
+/// The rules for signed tokens.
+#[derive(Debug, Clone)]
+pub struct Expected {
+    /// What `iss` must be.
+    pub issuer: Option<String>,
+    /// `aud` must name one of these. Where there are none, a token must not have that claim: it would be meant for somebody else.
+    pub audiences: Vec<String>,
+    /// By how much the provider's clock may differ.
+    pub clock_skew_ms: i64,
+    /// The claim with the user's name.
+    pub subject_claim: String,
+}
+
+/// The rules for tokens without a signature, which anybody can write.
+#[derive(Debug, Clone)]
+pub struct Unsecured {
+    /// The claim with the user's name.
+    pub subject_claim: String,
+    /// The claim with the scopes.
+    pub scope_claim: String,
+    /// The scopes that a token must have.
+    pub required_scopes: Vec<String>,
+    /// By how much the client's clock may differ.
+    pub clock_skew_ms: i64,
+}
+
+impl Expected {
+    /// Checks the signature, then the claims.
+    pub fn check(&self, token: &str, keys: &KeySet, now_ms: i64) -> Result<Proved, TokenError> {
+        let token = Token::parse(token)?;
+        keys.verify(&token)?;
+        let claims = Claims(token.claims()?);
+        claims.time("iat")?.ok_or_else(|| wrong("iat"))?;
+        if self.issuer.as_deref().is_some_and(|issuer| claims.text("iss") != Some(issuer)) {
+            return Err(wrong("iss"));
+        }
+        let is_ours = |audience: &str| self.audiences.iter().any(|ours| ours == audience);
+        let has_audience = claims.0.contains_key("aud") || !self.audiences.is_empty();
+        if has_audience && !claims.texts("aud").any(is_ours) {
+            return Err(wrong("aud"));
+        }
+        claims.proved(&self.subject_claim, now_ms, self.clock_skew_ms)
+    }
+}
+
+impl Unsecured {
+    /// Checks that the token has no signature, then the claims.
+    pub fn check(&self, token: &str, now_ms: i64) -> Result<Proved, TokenError> {
+        let token = Token::parse(token)?;
+        if token.header.alg != "none" || !token.signature.is_empty() {
+            return Err(TokenError::Algorithm);
+        }
+        let claims = Claims(token.claims()?);
+        if claims.time("iat")?.is_some_and(|at| at > now_ms.saturating_add(self.clock_skew_ms)) {
+            return Err(wrong("iat"));
+        }
+        let proved = claims.proved(&self.subject_claim, now_ms, self.clock_skew_ms)?;
+        let has = |scope: &String| claims.texts(&self.scope_claim).any(|of| of.trim() == scope);
+        self.required_scopes.iter().all(has).then_some(proved).ok_or(TokenError::Scope)
+    }
+}
+
+struct Claims(Map<String, Value>);
+
+impl Claims {
+    fn text(&self, name: &str) -> Option<&str> {
+        self.0.get(name)?.as_str()
+    }
+
+    /// A claim that is one text or a list of them.
+    fn texts(&self, name: &str) -> impl Iterator<Item = &str> {
+        let list = self.0.get(name).and_then(Value::as_array).into_iter().flatten();
+        self.text(name).into_iter().chain(list.filter_map(Value::as_str))
+    }
+
+    /// In milliseconds since 1970.
+    fn time(&self, name: &str) -> Result<Option<i64>, TokenError> {
+        let seconds = self.0.get(name).map(|value| value.as_f64().ok_or_else(|| wrong(name)));
+        Ok(seconds.transpose()?.map(|seconds| (seconds * 1000.0) as i64))
+    }
+
+    /// The subject of a token that is valid now.
+    fn proved(&self, subject: &str, now_ms: i64, skew_ms: i64) -> Result<Proved, TokenError> {
+        let expires_ms = self.time("exp")?.ok_or_else(|| wrong("exp"))?;
+        if now_ms.saturating_sub(skew_ms) >= expires_ms {
+            return Err(TokenError::Expired);
+        }
+        if self.time("nbf")?.is_some_and(|from| from > now_ms.saturating_add(skew_ms)) {
+            return Err(wrong("nbf"));
+        }
+        let name = self.text(subject).map(str::trim).filter(|name| !name.is_empty());
+        let user = Proved::user(name.ok_or_else(|| wrong(subject))?);
+        Ok(Proved { expires_ms: Some(expires_ms), ..user })
+    }
+}
+
+fn wrong(claim: &str) -> TokenError {
+    TokenError::Claim(claim.to_owned())
+}

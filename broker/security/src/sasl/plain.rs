@@ -1,0 +1,64 @@
+//! The broker's half of PLAIN (RFC 4616).
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use ring::digest::{Digest, SHA256, digest};
+use subtle::ConstantTimeEq;
+
+use super::jaas::Entry;
+use super::{Accounts, Proved, Refusal, SaslError};
+
+/// The users of a JAAS entry: its options `user_NAME="PASSWORD"`.
+#[derive(Default)]
+pub struct Users(BTreeMap<String, Digest>);
+
+impl Users {
+    /// The users that an entry names.
+    pub fn of(entry: &Entry) -> Self {
+        let users = entry.options.iter().filter_map(|(key, password)| {
+            Some((key.strip_prefix("user_")?.to_owned(), digest(&SHA256, password.as_bytes())))
+        });
+        Self(users.collect())
+    }
+
+    /// Whether this is the user's password. The time that it takes says nothing about the right one.
+    pub fn has_password(&self, user: &str, password: &str) -> bool {
+        let given = digest(&SHA256, password.as_bytes());
+        let is_right = |known: &Digest| known.as_ref().ct_eq(given.as_ref()).into();
+        !password.is_empty() && self.0.get(user).is_some_and(is_right)
+    }
+}
+
+impl fmt::Debug for Users {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(self.0.keys()).finish()
+    }
+}
+
+/// Checks a client's only message. Clients show the messages of refusals, so they are Kafka's.
+pub(super) fn verify(message: &[u8], accounts: &impl Accounts) -> Result<Proved, Refusal> {
+    let message = String::from_utf8_lossy(message);
+    let parts: Vec<&str> = message.splitn(4, '\0').collect();
+    let [authorization_id, user, password] = parts[..] else {
+        let count = parts.len();
+        let refusal = Refusal::new("", SaslError::Malformed("it does not have three parts"));
+        let message = format!("Invalid SASL/PLAIN response: expected 3 tokens, got {count}");
+        return Err(refusal.saying(message));
+    };
+    let refused = |why: &str| {
+        let refusal = Refusal::new(user, SaslError::WrongPassword);
+        Err(refusal.saying(format!("Authentication failed: {why}")))
+    };
+    if user.is_empty() {
+        refused("username not specified")
+    } else if password.is_empty() {
+        refused("password not specified")
+    } else if !accounts.has_password(user, password) {
+        refused("Invalid username or password")
+    } else if !authorization_id.is_empty() && authorization_id != user {
+        Err(Refusal::of(user, SaslError::OtherAuthorizationId))
+    } else {
+        Ok(Proved::user(user))
+    }
+}

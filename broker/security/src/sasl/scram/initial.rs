@@ -1,0 +1,133 @@
+//! [`InitialUser`]: a user that a cluster begins with, written as for `kafka-storage format --add-scram`.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use super::credential::derived_salt;
+use super::text::decode;
+use super::{Credential, DEFAULT_ITERATIONS, Hash, ITERATIONS};
+use crate::sasl::Mechanism;
+
+/// `SCRAM-SHA-512=[name=admin,password=secret]`, perhaps with `iterations`, `salt`, and `saltedpassword` in place of `password`.
+pub struct InitialUser {
+    /// The user's name.
+    pub name: String,
+    /// The hash function of the user's mechanism.
+    pub hash: Hash,
+    iterations: u32,
+    salt: Option<Vec<u8>>,
+    secret: Secret,
+}
+
+enum Secret {
+    Password(String),
+    Salted(Vec<u8>),
+}
+
+/// What is wrong with which user of a list. It quotes nothing of the text.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("user number {number}: {fault}")]
+pub struct InitialUserError {
+    number: usize,
+    fault: &'static str,
+}
+
+impl InitialUser {
+    /// Reads users with `;` between them.
+    pub fn parse_list(text: &str) -> Result<Vec<Self>, InitialUserError> {
+        let (mut users, mut rest) = (Vec::new(), text.trim());
+        while !rest.is_empty() {
+            let end = rest.find("];").map_or(rest.len(), |at| at + 1);
+            let (first, others) = rest.split_at(end);
+            let number = users.len() + 1;
+            users.push(Self::parse(first).map_err(|fault| InitialUserError { number, fault })?);
+            rest = others.trim_start_matches(';').trim_start();
+        }
+        Ok(users)
+    }
+
+    fn parse(text: &str) -> Result<Self, &'static str> {
+        const FORM: &str =
+            "write SCRAM-SHA-512=[name=NAME,password=PASSWORD], without a comma in a value";
+        let (mechanism, fields) = text.split_once("=[").ok_or(FORM)?;
+        let hash = Mechanism::named(mechanism).and_then(Mechanism::scram_hash);
+        let hash = hash.ok_or("the mechanism is neither SCRAM-SHA-256 nor SCRAM-SHA-512")?;
+        let fields = fields.strip_suffix(']').ok_or(FORM)?.split(',').map(field);
+        let mut fields: BTreeMap<&str, &str> = fields.collect::<Option<_>>().ok_or(FORM)?;
+        let name = fields.remove("name").ok_or("the name is missing")?.to_owned();
+        let iterations = fields.remove("iterations").map_or(Ok(DEFAULT_ITERATIONS), str::parse);
+        let iterations = iterations.ok().filter(|iterations| ITERATIONS.contains(iterations));
+        let iterations = iterations.ok_or("the iterations are not between 4096 and 16384")?;
+        let mut bytes = |key| fields.remove(key).map(decode).transpose();
+        let salt = bytes("salt").map_err(|_| "the salt is not Base64")?;
+        let salted = bytes("saltedpassword").map_err(|_| "saltedpassword is not Base64")?;
+        let secret = match (fields.remove("password"), salted) {
+            (Some(password), None) => Secret::Password(password.to_owned()),
+            (None, Some(salted)) if salt.is_some() => Secret::Salted(salted),
+            _ => return Err("give either password, or saltedpassword and salt"),
+        };
+        if !fields.is_empty() {
+            return Err("the fields are name, password, iterations, salt and saltedpassword");
+        }
+        Ok(Self { name, hash, iterations, salt, secret })
+    }
+
+    /// The user's credential. Where no salt is given, every node that has the same `cluster_id` chooses the same one.
+    pub fn credential(&self, cluster_id: &str) -> Credential {
+        let derived = || derived_salt(self.hash, cluster_id.as_bytes(), &self.name);
+        let (salt, iterations) = (self.salt.clone().unwrap_or_else(derived), self.iterations);
+        match &self.secret {
+            Secret::Password(text) => Credential::of_password(self.hash, text, &salt, iterations),
+            Secret::Salted(salted) => Credential::of_salted(self.hash, salted, &salt, iterations),
+        }
+    }
+}
+
+/// `KEY=VALUE` or `KEY="VALUE"`, with a value that is not empty.
+fn field(text: &str) -> Option<(&str, &str)> {
+    let (key, value) = text.trim().split_once('=')?;
+    let value = value.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(value);
+    (!value.is_empty()).then_some((key, value))
+}
+
+impl fmt::Debug for InitialUser {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("InitialUser").field("name", &self.name).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::salted_password;
+    use super::super::text::encode;
+    use super::*;
+
+    #[test]
+    fn users_have_a_password_or_its_hash() {
+        let salted = encode(&salted_password(Hash::Sha256, "b", b"salt", 5000));
+        let text = format!(
+            "SCRAM-SHA-512=[name=a, password=\"x=]y\"]; \
+             SCRAM-SHA-256=[name=b,iterations=5000,salt=c2FsdA==,saltedpassword={salted}]"
+        );
+        let users = InitialUser::parse_list(&text).unwrap();
+        assert!(users[0].credential("c").is_of(Hash::Sha512, "x=]y"));
+        assert_ne!(users[0].credential("c"), users[0].credential("d"));
+        assert!(users[1].credential("c").is_of(Hash::Sha256, "b"));
+    }
+
+    #[test]
+    fn no_fault_shows_the_password() {
+        let whole = "SCRAM-SHA-512=[name=a,password=hush]";
+        let mut random = fastrand::Rng::with_seed(900);
+        for _ in 0..500 {
+            let mut text = whole.to_owned();
+            text.insert(
+                random.usize(..whole.len()),
+                random.choice([',', ';', '=', '[', ']']).unwrap(),
+            );
+            assert!(!format!("{:?}", InitialUser::parse_list(&text)).contains("hush"), "{text}");
+        }
+        let error = InitialUser::parse_list(&format!("{whole};SCRAM-SHA-512=[password=hush]"));
+        assert_eq!(error.unwrap_err().to_string(), "user number 2: the name is missing");
+    }
+}
