@@ -32,6 +32,8 @@ pub(crate) struct Life {
     pub(crate) settings: WorkerSettings,
     pub(crate) client_config: ClientConfig,
     pub(crate) names: Names,
+    /// For requests to other workers.
+    pub(crate) to_peers: reqwest::Client,
     pub(crate) phase: watch::Sender<Phase>,
     pub(crate) changes: watch::Sender<u64>,
     /// Cancelled once connectors may run.

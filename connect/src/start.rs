@@ -135,7 +135,7 @@ impl Assembly {
             writing: tokio::sync::Mutex::new(()),
             writing_tasks: tokio::sync::Mutex::new(()),
             role,
-            peers: Peers::new(self.keys),
+            peers: Peers::new(self.keys, life.to_peers.clone()),
             task_counts: self.task_counts,
             leader_producer: Default::default(),
             skipped: self.skipped,

@@ -12,12 +12,13 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use crate::config::{Config, ConfigProblem, WorkerSettings};
+use crate::herder::cluster::peer_client;
 use crate::herder::service::Phase;
 use crate::herder::{FilesDir, Herder, MAX_LIVE_CHECKS};
 use crate::life::Life;
 use crate::membership::Names;
 use crate::plugins::Plugins;
-use crate::rest::{self, Guard};
+use crate::rest::{self, Ports};
 
 /// How a worker is started.
 #[derive(Clone, Debug)]
@@ -27,7 +28,7 @@ pub struct WorkerConfig {
     /// Where REST listens; port 0 is any free one.
     pub rest_listen: SocketAddr,
     /// `http://host:port` under which others reach REST; without it, the address that REST listens on, with the machine's
-    /// name for `0.0.0.0`. Its `host:port` is the worker's id.
+    /// name for `0.0.0.0`. Its `host:port` is the worker's id. With `rest.authentication=cluster` it becomes `https://`.
     pub advertised_url: Option<String>,
     /// The group of workers that share the topics below.
     pub group_id: String,
@@ -85,6 +86,10 @@ fn list(problems: &[ConfigProblem]) -> String {
     messages.join("; ")
 }
 
+fn unprotected(error: http_login::SettingsError) -> StartError {
+    StartError::Properties(vec![ConfigProblem::invalid(error.key(), error.reason())])
+}
+
 /// How long REST may take to finish its answers when the worker ends.
 const REST_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -126,6 +131,9 @@ impl Worker {
             vec![config.config_topic.clone(), config.status_topic.clone()];
         let client_config = ClientConfig::new(&config.bootstrap).with_client_id("connect");
         client_config.validate()?;
+        let ports = Ports::new(&config, &settings).map_err(unprotected)?;
+        let to_peers = peer_client(&settings.properties).map_err(unprotected)?;
+        transport::upgrade::use_certificate_of(&settings.properties).map_err(unprotected)?;
         let address = config.rest_listen;
         let listen = |source| StartError::Listen { address, source };
         let listener = TcpListener::bind(address).await.map_err(listen)?;
@@ -146,11 +154,11 @@ impl Worker {
         };
         let confined = (!settings.files_outside).then(|| FilesDir::new(&config.files_dir));
         let app = rest::router(Herder { files: confined, checks_live: true, ..herder.clone() });
-        let app = Guard::new(rest_addr, config.advertised_url.as_deref(), &settings).protect(app);
         let (stop, may_run) = (CancellationToken::new(), CancellationToken::new());
-        rest::serve_admin(&herder, config.advertised_url.as_deref(), &stop).await;
+        ports.serve_admin(&herder, &stop).await;
         let life = Life {
-            names: Names::new(&config, settings.group(), rest_addr),
+            names: Names::new(&config, settings.group(), rest_addr).with_tls(ports.has_tls()),
+            to_peers,
             config,
             settings,
             client_config,
@@ -160,7 +168,7 @@ impl Worker {
         };
         // The port stays taken until the tasks have stopped: a worker that gets it replaces this one in the group at once.
         let ended = CancellationToken::new();
-        let rest = http_server::serve(listener, app, rest::LIMITS, ended.clone());
+        let rest = ports.serve(listener, rest_addr, app, ended.clone());
         let (life, ends_rest) = (live(life, stop.clone()), ended.drop_guard());
         let worker = tokio::spawn(async move {
             life.await;

@@ -16,17 +16,22 @@ use tower::Service;
 use crate::body;
 use crate::state::State;
 use crate::stream::Stream;
+use crate::tls::Caller;
 
 /// Answers the requests of `stream` until the client or `shutdown` ends it.
 pub(crate) async fn serve(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    caller: Option<Caller>,
     router: Router,
     request_timeout: Duration,
     state: State,
     shutdown: CancellationToken,
 ) {
     let stream = Stream::new(stream, state.clone(), request_timeout);
-    let handle = service_fn(move |request: Request<Incoming>| {
+    let handle = service_fn(move |mut request: Request<Incoming>| {
+        if let Some(caller) = &caller {
+            request.extensions_mut().insert(caller.clone());
+        }
         let (mut router, state) = (router.clone(), state.clone());
         async move {
             let _handling = state.handling();

@@ -3,7 +3,7 @@
 //! A process serves Kafka, REST and probes from one table of open files. Without limits, clients that connect and send half a
 //! request take all of it.
 //!
-//! [`Guard`] decides which requests of web pages an API answers.
+//! [`Guard`] decides which requests of web pages an API answers. [`Https`] serves a port with TLS, and [`login`] says who sent a request.
 //!
 //! It must not know what the routes do.
 //!
@@ -12,20 +12,25 @@
 //! * No more than [`Limits::connections`] are open (and one more that was just accepted).
 //! * A connection whose whole request has come and is not answered yet is never closed for another one; any other connection
 //!   may be, the oldest first. So a port that is full of half-sent requests still answers probes.
+//! * A password or token that came without TLS is not looked at.
 
 mod body;
 mod connection;
+mod connections;
 mod guard;
+pub mod login;
 mod port;
 mod state;
 mod stream;
 #[cfg(test)]
 mod tests;
+mod tls;
 
 use std::time::Duration;
 
 pub use guard::{Forbidden, Guard};
 pub use port::{serve, serve_secured};
+pub use tls::Https;
 
 /// What the clients of a port may take.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

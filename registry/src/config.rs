@@ -1,9 +1,11 @@
 //! [`RegistryConfig`].
 
+use std::collections::BTreeMap;
+use std::fmt;
 use std::net::{Ipv4Addr, SocketAddr};
 
 /// Settings of one instance. Instances of one registry have the same `topic` and `group_id`.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 #[non_exhaustive]
 pub struct RegistryConfig {
     /// Addresses of brokers, separated by commas.
@@ -11,6 +13,7 @@ pub struct RegistryConfig {
     /// Address of the REST API; port 0 takes a free one. Default `127.0.0.1:8081`.
     pub listen: SocketAddr,
     /// The `http://` URL at which other instances reach this one. Default: the address listened on, if that is a single one.
+    /// With `rest.authentication=cluster` it becomes `https://`.
     pub advertised_url: Option<String>,
     /// Where the schemas are kept. Default `_schemas`.
     pub topic: String,
@@ -20,6 +23,20 @@ pub struct RegistryConfig {
     pub group_id: String,
     /// The compatibility level that counts until one is set over REST. Default `BACKWARD`.
     pub compatibility: String,
+    /// The security keys of Kafka's clients, and `rest.*` for the logins of the API. Default: none, so both are open.
+    pub properties: BTreeMap<String, String>,
+}
+
+impl fmt::Debug for RegistryConfig {
+    /// The properties have passwords.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("RegistryConfig")
+            .field("bootstrap", &self.bootstrap)
+            .field("listen", &self.listen)
+            .field("topic", &self.topic)
+            .field("group_id", &self.group_id)
+            .finish_non_exhaustive()
+    }
 }
 
 impl RegistryConfig {
@@ -33,6 +50,7 @@ impl RegistryConfig {
             replication_factor: None,
             group_id: "schema-registry".to_owned(),
             compatibility: "BACKWARD".to_owned(),
+            properties: BTreeMap::new(),
         }
     }
 }

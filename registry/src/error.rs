@@ -58,6 +58,8 @@ pub(crate) enum Refusal {
     /// Nothing was written, so the request can go to whoever leads.
     #[error("the registry has no leader now ({0}); try again")]
     NoLeader(String),
+    #[error(transparent)]
+    Denied(#[from] http_login::Denied),
     /// A failure of HTTP itself, whose code is its status.
     #[error("{1}")]
     Http(u16, String),
@@ -88,6 +90,7 @@ impl Refusal {
             Self::Timeout(_) => 50002,
             Self::Forward(_) => 50003,
             Self::NoLeader(_) => 50004,
+            Self::Denied(denied) => denied.status().as_u16(),
             Self::Http(status, _) => *status,
         }
     }

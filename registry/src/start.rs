@@ -4,7 +4,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::{Client, ClientConfig, ClientError};
+use client::{Client, ClientConfig, ClientError, ClientSecurity};
+use http_login::{Access, SettingsError};
 use http_server::{Guard, Limits};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
@@ -12,7 +13,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::RegistryConfig;
 use crate::error::Refusal;
-use crate::rest;
+use crate::rest::{self, TopicAccess};
 use crate::state::State;
 use crate::store::Store;
 
@@ -67,23 +68,32 @@ impl Registry {
         })?;
         let client_config = ClientConfig::new(&config.bootstrap).with_client_id("schema-registry");
         client_config.validate().map_err(|error| StartError::Config(error.to_string()))?;
-        let forwarder = rest::forwarder().map_err(|error| {
-            StartError::Config(format!("failed to make an HTTP client: {error}"))
-        })?;
+        let wrong = |error: SettingsError| StartError::Config(error.to_string());
+        let security = ClientSecurity::from_properties(&config.properties).map_err(wrong)?;
+        let forwarder = rest::forwarder(&config.properties).map_err(wrong)?;
+        let access = Access::new(&config.properties, &config.bootstrap).map_err(wrong)?;
+        let access =
+            access.map(|access| Arc::new(TopicAccess { access, topic: config.topic.clone() }));
         let failed = |source| StartError::Listen { address: config.listen, source };
         let listener = TcpListener::bind(config.listen).await.map_err(failed)?;
         let addr = listener.local_addr().map_err(failed)?;
-        let url = advertised_url(config.advertised_url.as_deref(), addr)?;
+        let url = advertised_url(config.advertised_url.as_deref(), addr, access.is_some())?;
         let guard = Guard::new(addr, url.as_deref());
 
         let stop = CancellationToken::new();
         let running = stop.clone().drop_guard();
-        let store =
-            Store::open(Client::new(client_config), &config, url, State::new(level)).await?;
-        let router = rest::router(Arc::clone(&store), forwarder, guard);
+        let store = Store::open(
+            Client::with_security(client_config, security),
+            &config,
+            url,
+            State::new(level),
+        )
+        .await?;
+        let router = rest::router(Arc::clone(&store), forwarder, guard, access.clone());
         let served = tokio::spawn(async move {
             // Requests that are being handled still need the store.
-            let serve = http_server::serve(listener, router, LIMITS, stop);
+            let access = access.as_ref().map(|of_topic| &of_topic.access);
+            let serve = http_login::serve(access, listener, router, LIMITS, stop);
             tokio::select! { () = serve => {}, () = store.lead() => {} }
             store.close().await;
         });
@@ -115,15 +125,22 @@ impl RegistryHandle {
 }
 
 /// `None` when no address is known at which others could reach the instance.
-fn advertised_url(given: Option<&str>, addr: SocketAddr) -> Result<Option<String>, StartError> {
+fn advertised_url(
+    given: Option<&str>,
+    addr: SocketAddr,
+    has_tls: bool,
+) -> Result<Option<String>, StartError> {
+    let scheme = if has_tls { "https" } else { "http" };
     let Some(given) = given else {
-        return Ok((!addr.ip().is_unspecified()).then(|| format!("http://{addr}")));
+        return Ok((!addr.ip().is_unspecified()).then(|| format!("{scheme}://{addr}")));
     };
-    let url = reqwest::Url::parse(given.trim()).ok().filter(|url| url.scheme() == "http");
-    let origin = url.as_ref().map(|url| url.origin().ascii_serialization());
-    match origin.zip(url) {
-        Some((origin, url)) if url.as_str() == format!("{origin}/") => Ok(Some(origin)),
+    let url = reqwest::Url::parse(given.trim()).ok().filter(|url| {
+        let is_bare = url.as_str() == format!("{}/", url.origin().ascii_serialization());
+        is_bare && ["http", scheme].contains(&url.scheme())
+    });
+    match url.as_ref().and_then(|url| url.host_str().zip(url.port_or_known_default())) {
+        Some((host, port)) => Ok(Some(format!("{scheme}://{host}:{port}"))),
         // It is not repeated, since it may hold a password.
-        _ => Err(StartError::Config("the advertised URL must be http://HOST:PORT".to_owned())),
+        None => Err(StartError::Config(format!("the advertised URL must be {scheme}://HOST:PORT"))),
     }
 }

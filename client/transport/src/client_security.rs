@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use security::sasl::Mechanism;
 use tokio::net::TcpStream;
 
 use crate::login::{Login, LoginChannel};
@@ -51,6 +52,26 @@ impl ClientSecurity {
     /// The value of `security.protocol`.
     pub fn protocol(&self) -> SecurityProtocol {
         self.protocol
+    }
+
+    /// The same TLS, if any, with a login by SCRAM or PLAIN in place of this one's.
+    #[must_use]
+    pub fn with_password(&self, mechanism: Mechanism, user: &str, password: &str) -> Self {
+        self.with_login(Login::by_password(mechanism, user, password))
+    }
+
+    /// The same TLS, if any, with a login by this OAuth token in place of this one's.
+    #[must_use]
+    pub fn with_token(&self, token: &str) -> Self {
+        self.with_login(Login::by_token(token))
+    }
+
+    fn with_login(&self, login: Login) -> Self {
+        let protocol = match self.tls {
+            Some(_) => SecurityProtocol::SaslSsl,
+            None => SecurityProtocol::SaslPlaintext,
+        };
+        Self { protocol, tls: self.tls.clone(), login: Some(Arc::new(login)) }
     }
 
     /// Does the TLS handshake with `host` and logs in, as far as the protocol has them. The caller limits the time.

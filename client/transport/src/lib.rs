@@ -12,6 +12,7 @@ pub mod socket;
 mod store;
 mod stream;
 pub mod tls;
+pub mod upgrade;
 
 pub use client_security::{ClientSecurity, Secured};
 pub use error::ConnectError;

@@ -85,6 +85,10 @@ pub fn worker_def() -> ConfigDef {
 /// The keys of the REST API.
 fn rest_def() -> ConfigDef {
     ConfigDef::new()
+        .define(ConfigKey::optional(http_login::AUTHENTICATION, ConfigType::String).doc(
+            Importance::High,
+            "With cluster, the REST API has TLS, takes the cluster's logins, and follows its ACLs. Without this key or with none, it is open.",
+        ))
         .define(ConfigKey::with_default(FILES_OUTSIDE, ConfigType::Boolean, "false").doc(
             Importance::Medium,
             "Whether connectors that are made over REST may name files outside the worker's folder for files.",

@@ -57,6 +57,14 @@ impl Names {
         Names { group: config.group_id.clone(), url, instance, peer_prefix, machine_prefix }
     }
 
+    /// With an `https` URL if the REST API has TLS. Its other names stay, so that it replaces its earlier process at once.
+    pub(crate) fn with_tls(mut self, has_tls: bool) -> Names {
+        if has_tls {
+            self.url = format!("https://{}/", self.worker_id());
+        }
+        self
+    }
+
     /// The worker's id in statuses.
     pub(crate) fn worker_id(&self) -> &str {
         worker_id(&self.url)

@@ -1,8 +1,9 @@
 //! The REST API, compatible with Kafka Connect 4.x.
 //!
 //! Every answer is JSON; an error is `{"error_code":…,"message":…}` with the same status code, for unknown paths and
-//! methods too. Secrets are hidden in whatever is read. [`Guard`] keeps web pages out.
+//! methods too. Secrets are hidden in whatever is read. [`Guard`] keeps web pages out, and `access` those without a right.
 
+mod access;
 mod body;
 mod connectors;
 mod error;
@@ -23,7 +24,7 @@ use crate::herder::Herder;
 
 pub use error::RestError;
 pub use guard::Guard;
-pub(crate) use ports::{LIMITS, serve_admin};
+pub(crate) use ports::Ports;
 
 /// Longest body of a request, in bytes.
 const MAX_BODY_BYTES: usize = 4 << 20;

@@ -1,36 +1,84 @@
 //! The ports on which a worker serves its API.
 
+use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
+use axum::Router;
+use http_login::{Access, SettingsError};
 use http_server::Limits;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
+use super::access::GroupAccess;
 use super::{Guard, admin, finish};
+use crate::config::WorkerSettings;
 use crate::herder::Herder;
+use crate::worker::WorkerConfig;
 
 /// What the clients of a port may take: people's tools and the operator, which keep a few connections open.
-pub(crate) const LIMITS: Limits =
-    Limits { connections: 256, request_timeout: Duration::from_secs(30) };
+const LIMITS: Limits = Limits { connections: 256, request_timeout: Duration::from_secs(30) };
 
-/// Serves `/admin` on the ports that `admin.listeners` names until `stop`. A port that cannot be opened is left out: the
-/// connectors do not need it.
-pub(crate) async fn serve_admin(
-    herder: &Herder,
-    advertised_url: Option<&str>,
-    stop: &CancellationToken,
-) {
-    for url in herder.settings().admin_listeners.iter().flatten() {
-        let address = url.strip_prefix("http://").unwrap_or(url).trim_end_matches('/');
-        let listener = TcpListener::bind(address).await;
-        match listener.and_then(|listener| Ok((listener.local_addr()?, listener))) {
-            Ok((address, listener)) => {
-                let guard = Guard::new(address, advertised_url, herder.settings());
-                let app = guard.protect(finish(admin(), herder.clone()));
-                tokio::spawn(http_server::serve(listener, app, LIMITS, stop.clone()));
-                tracing::info!(%address, "serving /admin");
+/// What all ports of a worker have in front of their routes.
+#[derive(Debug)]
+pub(crate) struct Ports {
+    advertised_url: Option<String>,
+    settings: WorkerSettings,
+    access: Option<Arc<GroupAccess>>,
+}
+
+impl Ports {
+    pub(crate) fn new(
+        config: &WorkerConfig,
+        settings: &WorkerSettings,
+    ) -> Result<Ports, SettingsError> {
+        let access = Access::new(&settings.properties, &config.bootstrap)?;
+        let group = config.group_id.clone();
+        Ok(Ports {
+            advertised_url: config.advertised_url.clone(),
+            settings: settings.clone(),
+            access: access.map(|access| Arc::new(GroupAccess { access, group })),
+        })
+    }
+
+    pub(crate) fn has_tls(&self) -> bool {
+        self.access.is_some()
+    }
+
+    /// Serves `api` on `listener`, whose address is `address`, until `stop`.
+    pub(crate) fn serve(
+        &self,
+        listener: TcpListener,
+        address: SocketAddr,
+        api: Router,
+        stop: CancellationToken,
+    ) -> impl Future<Output = ()> + Send + use<> {
+        let api = match &self.access {
+            Some(access) => access.protect(api),
+            None => api,
+        };
+        let api = Guard::new(address, self.advertised_url.as_deref(), &self.settings).protect(api);
+        let access = self.access.as_ref().map(|of_group| &of_group.access);
+        http_login::serve(access, listener, api, LIMITS, stop)
+    }
+
+    /// Serves `/admin` on the ports that `admin.listeners` names until `stop`. A port that cannot be opened is left out: the
+    /// connectors do not need it.
+    pub(crate) async fn serve_admin(&self, herder: &Herder, stop: &CancellationToken) {
+        for url in self.settings.admin_listeners.iter().flatten() {
+            let address = match url.strip_prefix("https://").filter(|_| self.has_tls()) {
+                Some(address) => address,
+                None => url.strip_prefix("http://").unwrap_or(url),
+            };
+            let listener = TcpListener::bind(address.trim_end_matches('/')).await;
+            match listener.and_then(|listener| Ok((listener.local_addr()?, listener))) {
+                Ok((address, listener)) => {
+                    let api = finish(admin(), herder.clone());
+                    tokio::spawn(self.serve(listener, address, api, stop.clone()));
+                    tracing::info!(%address, "serving /admin");
+                }
+                Err(error) => tracing::warn!(url, %error, "failed to serve /admin there"),
             }
-            Err(error) => tracing::warn!(url, %error, "failed to serve /admin there"),
         }
     }
 }

@@ -3,9 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::http::header;
+use axum::http::{StatusCode, header};
+use http_login::SettingsError;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
+use transport::Properties;
 
 use super::input::Input;
 use super::{Answer, App, MEDIA_TYPE, ok, respond};
@@ -23,15 +25,11 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A client that talks to the URL that it is given, and to nobody else.
-pub(crate) fn forwarder() -> reqwest::Result<reqwest::Client> {
-    transport::http::plain()
-        .no_proxy()
-        .redirect(reqwest::redirect::Policy::none())
+pub(crate) fn forwarder(properties: &Properties) -> Result<reqwest::Client, SettingsError> {
+    http_login::peer_client(properties, |client| {
         // A kept connection may be closed as a request is sent, and then nobody knows whether it was carried out.
-        .pool_max_idle_per_host(0)
-        .connect_timeout(CONNECT_TIMEOUT)
-        .timeout(ANSWER_TIMEOUT)
-        .build()
+        client.pool_max_idle_per_host(0).connect_timeout(CONNECT_TIMEOUT).timeout(ANSWER_TIMEOUT)
+    })
 }
 
 impl App {
@@ -41,6 +39,9 @@ impl App {
         input: &Input,
         decide: impl Fn(&State) -> Result<Decision<Value>, Refusal> + Send + Sync + 'static,
     ) -> Answer {
+        if let Some(access) = &self.access {
+            access.allow_change(input).await?;
+        }
         let decide = Arc::new(decide);
         let deadline = Instant::now() + LEADER_TIMEOUT;
         loop {
@@ -98,6 +99,8 @@ impl App {
         let refused = status.is_server_error().then(|| serde_json::from_slice::<Value>(&body).ok());
         match refused.flatten() {
             Some(refused) if refused["error_code"] == no_leader.code() => Err(no_leader),
+            // It has started again with TLS, and is about to advertise that.
+            _ if status == StatusCode::UPGRADE_REQUIRED => Err(no_leader),
             _ => Ok(respond(status, body)),
         }
     }

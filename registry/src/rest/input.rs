@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use axum::extract::{FromRequest, FromRequestParts, Path, Query, Request};
 use axum::http::{Method, Uri};
 use bytes::Bytes;
+use http_login::User;
 use serde::de::DeserializeOwned;
 
 use super::forward::FORWARDED;
@@ -22,6 +23,8 @@ pub(super) struct Input {
     pub(super) uri: Uri,
     pub(super) body: Bytes,
     pub(super) is_forwarded: bool,
+    /// Who sent it, if the API has logins.
+    pub(super) user: Option<User>,
     path: HashMap<String, String>,
     query: HashMap<String, String>,
 }
@@ -35,10 +38,11 @@ impl<S: Send + Sync> FromRequest<S> for Input {
         let Query(query) = Query::try_from_uri(&parts.uri).map_err(bad_request)?;
         let (method, uri) = (parts.method.clone(), parts.uri.clone());
         let is_forwarded = parts.headers.contains_key(FORWARDED);
+        let user = parts.extensions.remove();
         let body = Bytes::from_request(Request::from_parts(parts, body), state).await;
         let body =
             body.map_err(|error| Refusal::Http(error.status().as_u16(), error.body_text()))?;
-        Ok(Input { method, uri, body, is_forwarded, path, query })
+        Ok(Input { method, uri, body, is_forwarded, user, path, query })
     }
 }
 

@@ -1,5 +1,6 @@
 //! The REST API.
 
+mod access;
 mod body;
 mod forward;
 mod health;
@@ -21,6 +22,7 @@ use serde_json::{Value, json};
 
 use crate::error::Refusal;
 use crate::store::Store;
+pub(crate) use access::TopicAccess;
 pub(crate) use forward::forwarder;
 pub(crate) use input::keyword;
 
@@ -33,11 +35,17 @@ const MAX_BODY_BYTES: usize = 2 << 20;
 struct App {
     store: Arc<Store>,
     forwarder: reqwest::Client,
+    access: Option<Arc<TopicAccess>>,
 }
 
 type Answer = Result<Response, Refusal>;
 
-pub(crate) fn router(store: Arc<Store>, forwarder: reqwest::Client, guard: Guard) -> Router {
+pub(crate) fn router(
+    store: Arc<Store>,
+    forwarder: reqwest::Client,
+    guard: Guard,
+    access: Option<Arc<TopicAccess>>,
+) -> Router {
     let config = get(settings::config).put(settings::set_config).delete(settings::delete_config);
     let mode = get(settings::mode).put(settings::set_mode).delete(settings::delete_mode);
     let version = "/subjects/{subject}/versions/{version}";
@@ -71,13 +79,20 @@ pub(crate) fn router(store: Arc<Store>, forwarder: reqwest::Client, guard: Guard
             Refusal::Http(405, "HTTP 405 Method Not Allowed".to_owned())
         })
         .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
-        .with_state(App { store, forwarder });
+        .with_state(App { store, forwarder, access: access.clone() });
     // Around the routes, so that it runs before one is chosen.
-    Router::new().fallback_service(routes).layer(from_fn_with_state(Arc::new(guard), admit))
+    Router::new()
+        .fallback_service(routes)
+        .layer(from_fn_with_state(Arc::new((guard, access)), admit))
 }
 
-/// Refuses what the guard forbids, and takes `/subjects/` for `/subjects`.
-async fn admit(State(guard): State<Arc<Guard>>, mut request: Request, next: Next) -> Answer {
+/// Refuses what the guard forbids and who has not logged in, and takes `/subjects/` for `/subjects`.
+async fn admit(
+    State(checks): State<Arc<(Guard, Option<Arc<TopicAccess>>)>>,
+    mut request: Request,
+    next: Next,
+) -> Answer {
+    let (guard, access) = &*checks;
     let checked = guard.check(request.method(), request.headers());
     checked.map_err(|forbidden| Refusal::Http(403, forbidden.to_string()))?;
     let uri = request.uri();
@@ -86,7 +101,11 @@ async fn admit(State(guard): State<Arc<Guard>>, mut request: Request, next: Next
     {
         *request.uri_mut() = shorter;
     }
-    Ok(next.run(request).await)
+    let (mut parts, body) = request.into_parts();
+    if let Some(access) = access {
+        access.log_in(&mut parts).await?;
+    }
+    Ok(next.run(Request::from_parts(parts, body)).await)
 }
 
 fn respond(status: StatusCode, body: impl IntoResponse) -> Response {
@@ -101,9 +120,12 @@ impl IntoResponse for Refusal {
     fn into_response(self) -> Response {
         let status =
             StatusCode::from_u16(self.status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
-        respond(
-            status,
-            json!({ "error_code": self.code(), "message": self.to_string() }).to_string(),
-        )
+        let in_format = |status, message: String| {
+            respond(status, json!({ "error_code": self.code(), "message": message }).to_string())
+        };
+        match &self {
+            Refusal::Denied(denied) => denied.respond(in_format),
+            _ => in_format(status, self.to_string()),
+        }
     }
 }

@@ -28,6 +28,7 @@ pub use error::QueryError;
 pub use http::{ListenError, QueryListener};
 pub(crate) use local::{LocalStores, OpenStore};
 pub use page::Cursor;
+pub(crate) use peer::Peers;
 pub use request::Query;
 pub(crate) use route::Queries;
 

@@ -5,6 +5,7 @@ use super::lookup::Lookup;
 use super::page::Page;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
+use transport::{Properties, SettingsError};
 
 pub(super) const PATH: &str = "/internal/v1/read";
 /// Leaves time to ask the group for another owner.
@@ -43,18 +44,22 @@ impl From<Result<Page, QueryError>> for PeerResponse {
 }
 
 /// Connections to the other workers. Reading has no effect, so they are kept for the next query.
-#[derive(Debug)]
-pub(super) struct Peers(reqwest::Result<reqwest::Client>);
+#[derive(Clone, Debug)]
+pub(crate) struct Peers {
+    client: Result<reqwest::Client, SettingsError>,
+    scheme: &'static str,
+}
 
 impl Peers {
-    pub(super) fn new() -> Peers {
-        let client = transport::http::plain().connect_timeout(CONNECT_TIMEOUT);
-        Peers(
-            client
-                .redirect(reqwest::redirect::Policy::none())
-                .pool_idle_timeout(IDLE_TIMEOUT)
-                .build(),
-        )
+    pub(crate) fn plain() -> Peers {
+        Peers::new(&Properties::new(), false)
+    }
+
+    pub(super) fn new(properties: &Properties, has_tls: bool) -> Peers {
+        let client = http_login::peer_client(properties, |client| {
+            client.connect_timeout(CONNECT_TIMEOUT).pool_idle_timeout(IDLE_TIMEOUT)
+        });
+        Peers { client, scheme: if has_tls { "https" } else { "http" } }
     }
 
     pub(super) async fn read(
@@ -72,8 +77,9 @@ impl Peers {
     }
 
     async fn post(&self, address: &str, request: &PeerRequest) -> Result<PeerResponse, PeerError> {
-        let client = self.0.as_ref().map_err(|error| PeerError::NoClient(error.to_string()))?;
-        let sent = client.post(format!("http://{address}{PATH}")).json(request).send();
+        let client =
+            self.client.as_ref().map_err(|error| PeerError::NoClient(error.to_string()))?;
+        let sent = client.post(format!("{}://{address}{PATH}", self.scheme)).json(request).send();
         let (mut response, mut body) = (sent.await?.error_for_status()?, Vec::new());
         while let Some(chunk) = response.chunk().await? {
             body.extend_from_slice(&chunk);

@@ -23,7 +23,7 @@ const MAX_FAN_OUT: usize = 8;
 /// The queries of one worker.
 #[derive(Debug)]
 pub(crate) struct Queries {
-    application_id: String,
+    pub(super) application_id: String,
     pub(super) topology: Arc<Topology>,
     local: Arc<LocalStores>,
     owners: Owners,
@@ -38,6 +38,7 @@ impl Queries {
         topology: Arc<Topology>,
         local: Arc<LocalStores>,
         admin: Admin,
+        peers: Peers,
     ) -> Queries {
         let (owners, running) = (Owners::new(admin, application_id), Semaphore::new(MAX_QUERIES));
         Queries {
@@ -45,7 +46,7 @@ impl Queries {
             topology,
             local,
             owners,
-            peers: Peers::new(),
+            peers,
             running,
             scanning: Semaphore::new(MAX_SCANS),
         }

@@ -7,7 +7,7 @@ use super::status::{StandbyStatus, WorkerState, WorkerStatus};
 use super::thread::StreamThread;
 use super::workshop::Workshop;
 use super::{admin_http, lag};
-use crate::query::{Answer, LocalStores, Queries, Query, QueryError, QueryListener};
+use crate::query::{Answer, LocalStores, Peers, Queries, Query, QueryError, QueryListener};
 use crate::topology::{Guarantee, RegistryFormats, check_name};
 use crate::{Datum, FjallStores, StoreError};
 use client::{Admin, Client, ClientConfig};
@@ -107,6 +107,7 @@ impl Worker {
             topology.clone(),
             queried.clone(),
             admin.clone(),
+            query_listener.as_ref().map_or_else(Peers::plain, QueryListener::peers),
         ));
         let query_addr = query_listener.as_ref().map(QueryListener::addr);
         if let Some(listener) = query_listener {

@@ -33,6 +33,7 @@ pub(crate) struct Login {
 enum Credentials {
     Password { user: String, password: String, is_token: bool },
     Bearer { tokens: Box<Tokens>, extensions: Properties },
+    GivenToken(String),
 }
 
 impl Login {
@@ -63,6 +64,17 @@ impl Login {
         Ok(Self { mechanism, credentials, salted: Arc::default() })
     }
 
+    pub(crate) fn by_password(mechanism: Mechanism, user: &str, password: &str) -> Self {
+        let (user, password) = (user.to_owned(), password.to_owned());
+        let credentials = Credentials::Password { user, password, is_token: false };
+        Self { mechanism, credentials, salted: Arc::default() }
+    }
+
+    pub(crate) fn by_token(token: &str) -> Self {
+        let credentials = Credentials::GivenToken(token.to_owned());
+        Self { mechanism: Mechanism::OauthBearer, credentials, salted: Arc::default() }
+    }
+
     /// Logs in, and returns how long the session lasts.
     pub(crate) async fn run(
         &self,
@@ -82,6 +94,9 @@ impl Login {
         Ok(match (&self.credentials, self.mechanism.scram_hash()) {
             (Credentials::Bearer { tokens, extensions }, _) => {
                 ClientExchange::oauth_bearer(&tokens.current().await?, extensions)
+            }
+            (Credentials::GivenToken(token), _) => {
+                ClientExchange::oauth_bearer(token, &Properties::new())
             }
             (Credentials::Password { user, password, is_token }, Some(hash)) => {
                 ClientExchange::scram(hash, user, password, *is_token, &nonce()?)

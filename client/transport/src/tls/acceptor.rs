@@ -107,7 +107,7 @@ impl Acceptor {
         Ok(Accepted { stream: Stream::encrypted(stream.into()), principal })
     }
 
-    fn principal_of(&self, certificate: &[u8]) -> Result<Principal, HandshakeError> {
+    pub(super) fn principal_of(&self, certificate: &[u8]) -> Result<Principal, HandshakeError> {
         let unreadable =
             || HandshakeError::Refused("the client's subject cannot be read".to_owned());
         let subject = subject::distinguished_name(certificate).ok_or_else(unreadable)?;

@@ -3,6 +3,7 @@
 mod acceptor;
 mod algorithms;
 mod connector;
+mod own;
 mod read_ahead;
 mod reloading;
 mod subject;
@@ -11,4 +12,5 @@ mod verifier;
 
 pub use acceptor::{Accepted, Acceptor, HandshakeError};
 pub(crate) use connector::{client_config, connect};
+pub use own::{has_trust_store, own_principal};
 pub(crate) use read_ahead::ReadAhead;

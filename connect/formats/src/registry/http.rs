@@ -1,6 +1,4 @@
 //! One HTTP exchange with one instance. It follows no redirect and uses no proxy, so credentials go to the configured addresses only.
-//!
-//! This is hyper without reqwest: a TLS feature of reqwest would change the clients of all other crates in the binary too.
 
 use std::error::Error;
 use std::time::Duration;
@@ -17,18 +15,22 @@ use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use serde_json::Value as Json;
 
+use super::upgrade::Upgraded;
 use super::{Credentials, Endpoint, Patience, RegistryError, TrustStore};
 
 /// The longest answer that is read.
 pub const MAX_ANSWER_BYTES: usize = 16 << 20;
 
-const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
+pub(super) const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
+
+pub(super) type Exchanged = Result<(StatusCode, Bytes), Box<dyn Error + Send + Sync>>;
 
 #[derive(Debug)]
 pub(super) struct Http {
     client: Client<HttpsConnector<HttpConnector>, String>,
     /// For the connection and the whole answer.
     timeout: Duration,
+    upgraded: Upgraded,
 }
 
 impl Http {
@@ -40,7 +42,8 @@ impl Http {
         tcp.set_connect_timeout(Some(patience.connect_timeout));
         let mut builder = Client::builder(TokioExecutor::new());
         let client = builder.pool_timer(TokioTimer::new()).build((tcp, tls).into());
-        Ok(Http { client, timeout: patience.connect_timeout.saturating_add(patience.read_timeout) })
+        let timeout = patience.connect_timeout.saturating_add(patience.read_timeout);
+        Ok(Http { client, timeout, upgraded: Upgraded::default() })
     }
 
     /// A GET, or a POST of `body`.
@@ -54,7 +57,8 @@ impl Http {
         let request = request.map_err(|error| RegistryError::Unusable(cause(&error)))?;
         let url = &endpoint.url;
         let unavailable = |why| RegistryError::Unavailable { url: url.clone(), why };
-        match tokio::time::timeout(self.timeout, self.exchange(request)).await {
+        let exchange = self.upgraded.exchange(endpoint, path, body, self.exchange(request));
+        match tokio::time::timeout(self.timeout, exchange).await {
             Ok(Ok(answer)) => Ok(answer),
             Ok(Err(error)) if error.is::<LengthLimitError>() => Err(RegistryError::Unusable(
                 format!("the answer of {url} is longer than {MAX_ANSWER_BYTES} bytes"),
@@ -64,10 +68,7 @@ impl Http {
         }
     }
 
-    async fn exchange(
-        &self,
-        request: Request<String>,
-    ) -> Result<(StatusCode, Bytes), Box<dyn Error + Send + Sync>> {
+    async fn exchange(&self, request: Request<String>) -> Exchanged {
         let (head, body) = self.client.request(request).await?.into_parts();
         Ok((head.status, Limited::new(body, MAX_ANSWER_BYTES).collect().await?.to_bytes()))
     }

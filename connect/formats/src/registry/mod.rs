@@ -5,6 +5,7 @@ mod endpoint;
 mod http;
 mod transport;
 mod trust;
+mod upgrade;
 
 pub use client::{MAX_REFERENCES, Registered, RegistryClient};
 pub use endpoint::{Credentials, Endpoint};

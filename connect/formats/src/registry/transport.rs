@@ -108,7 +108,7 @@ fn is_refusal(path: &str, status: StatusCode, answer: &Json) -> bool {
         // An unknown subject or id has a longer code, such as 40401. This one is for an unknown path.
         // A registry without GUIDs lacks their path, and any record that begins with a 1 names one.
         (404, Some(404)) => path.starts_with(GUIDS),
-        (401 | 408 | 429, _) => false,
+        (401 | 408 | 426 | 429, _) => false,
         (_, code) => status.is_client_error() && code.is_some(),
     }
 }

@@ -3,10 +3,12 @@
 use std::time::Duration;
 
 use axum::http::{Method, StatusCode, header};
+use http_login::SettingsError;
 use serde_json::Value as Json;
 use tokio::time::{Instant, timeout};
 
 use super::{Leader, SessionKeys};
+use crate::config::Config;
 use crate::herder::HerderError;
 use crate::herder::service::Started;
 
@@ -73,24 +75,40 @@ pub(crate) fn interrupted() -> HerderError {
 }
 
 /// The way to other workers.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Peers {
     pub(crate) keys: SessionKeys,
-    http: tokio::sync::OnceCell<reqwest::Client>,
+    http: reqwest::Client,
 }
 
 impl Peers {
-    pub(crate) fn new(keys: SessionKeys) -> Peers {
-        Peers { keys, ..Peers::default() }
+    pub(crate) fn new(keys: SessionKeys, http: reqwest::Client) -> Peers {
+        Peers { keys, http }
     }
 
-    /// The answer of the worker at `url`; `None` if the request has not reached it.
+    /// The answer of the worker at `url`; `None` if the request has not reached it. A worker's id does not show whether it has TLS, so
+    /// a worker that asks for TLS gets the request again with it.
     pub(crate) async fn send(
         &self,
         url: &str,
         request: &Request,
         forward: Forward,
     ) -> Result<Option<Json>, HerderError> {
+        let mut answer = self.exchange(url, request, forward).await?;
+        if let (Some((StatusCode::UPGRADE_REQUIRED, _)), Some(address)) =
+            (&answer, url.strip_prefix("http://"))
+        {
+            answer = self.exchange(&format!("https://{address}"), request, forward).await?;
+        }
+        answer.map(|(status, body)| outcome(status, body)).transpose()
+    }
+
+    async fn exchange(
+        &self,
+        url: &str,
+        request: &Request,
+        forward: Forward,
+    ) -> Result<Option<(StatusCode, Json)>, HerderError> {
         let again = match forward {
             Forward::Never => return Err(rebalancing()),
             left => left == Forward::Twice,
@@ -99,18 +117,20 @@ impl Peers {
             let error = error.without_url();
             HerderError::Timeout(format!("The worker {url} has not answered the request: {error}"))
         };
-        let http = self.http.get_or_try_init(|| async { http_client() }).await.map_err(failed)?;
         let separator = if request.path.contains('?') { '&' } else { '?' };
         let target =
             format!("{}{}{separator}forward={again}", url.trim_end_matches('/'), request.path);
         let signature = self.keys.sign(&request.body).filter(|_| request.is_signed);
-        let mut builder = http.request(request.method.clone(), target);
+        let mut builder = self.http.request(request.method.clone(), target);
         for (name, value) in signature.into_iter().flat_map(|signature| signature.headers()) {
             builder = builder.header(name, value);
         }
         let builder = builder.header(header::CONTENT_TYPE, "application/json");
         let mut response = match builder.body(request.body.clone()).send().await {
-            Err(error) if error.is_connect() => return Ok(None),
+            Err(error) if error.is_connect() => {
+                tracing::debug!(url, ?error, "failed to connect to another worker");
+                return Ok(None);
+            }
             sent => sent.map_err(failed)?,
         };
         let mut body = Vec::new();
@@ -119,19 +139,18 @@ impl Peers {
         {
             body.extend_from_slice(&chunk);
         }
-        outcome(response.status(), serde_json::from_slice(&body).unwrap_or_default()).map(Some)
+        Ok(Some((response.status(), serde_json::from_slice(&body).unwrap_or_default())))
     }
 }
 
 /// Without idle connections: a request that fails on one may or may not have arrived.
-fn http_client() -> reqwest::Result<reqwest::Client> {
-    transport::http::plain()
-        .no_proxy()
-        .redirect(reqwest::redirect::Policy::none())
-        .pool_max_idle_per_host(0)
-        .connect_timeout(CONNECT_TIMEOUT)
-        .timeout(super::writes::REQUEST_TIMEOUT)
-        .build()
+pub(crate) fn peer_client(properties: &Config) -> Result<reqwest::Client, SettingsError> {
+    http_login::peer_client(properties, |client| {
+        client
+            .pool_max_idle_per_host(0)
+            .connect_timeout(CONNECT_TIMEOUT)
+            .timeout(super::writes::REQUEST_TIMEOUT)
+    })
 }
 
 fn outcome(status: StatusCode, body: Json) -> Result<Json, HerderError> {

@@ -19,7 +19,7 @@ mod writes;
 
 pub(crate) use fencing::LeaderProducer;
 pub(crate) use forward::{
-    Forward, Peers, REBALANCE_WAIT, Request, connector_path, interrupted, rebalancing,
+    Forward, Peers, REBALANCE_WAIT, Request, connector_path, interrupted, peer_client, rebalancing,
 };
 pub(crate) use owner::Owner;
 pub(crate) use producers::{leaders_producer, owners_producer};

@@ -4,24 +4,28 @@ mod json;
 mod parameters;
 mod routes;
 
-use super::{Queries, owners};
+use super::{Peers, Queries, owners};
+use http_login::{Access, SettingsError};
 use http_server::{Guard, Limits};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
+use transport::Properties;
 
 /// What the clients of the port may take, other workers among them.
 const LIMITS: Limits = Limits { connections: 256, request_timeout: Duration::from_secs(10) };
 
 /// The port at which a worker takes queries, from people and from the app's other workers; see
-/// [`crate::Worker::start_with_listener`]. It has no authentication.
+/// [`crate::Worker::start_with_listener`]. It is open unless [`QueryListener::protected`] says otherwise.
 #[derive(Debug)]
 pub struct QueryListener {
     listener: TcpListener,
     addr: SocketAddr,
     advertised: String,
+    access: Option<Arc<Access>>,
+    peers: Peers,
 }
 
 /// Why there is no listener.
@@ -36,6 +40,8 @@ pub enum ListenError {
     NotAdvertised(SocketAddr),
     #[error("`{0}` cannot be advertised: write HOST:PORT")]
     Advertised(String),
+    #[error("the query port cannot be protected: {0}")]
+    Protection(#[from] SettingsError),
 }
 
 impl QueryListener {
@@ -56,7 +62,27 @@ impl QueryListener {
         let listener = TcpListener::bind(addr).await.map_err(failed)?;
         let addr = listener.local_addr().map_err(failed)?;
         let advertised = advertised.map_or_else(|| addr.to_string(), str::to_owned);
-        Ok(QueryListener { listener, addr, advertised })
+        Ok(QueryListener { listener, addr, advertised, access: None, peers: Peers::plain() })
+    }
+
+    /// With `rest.authentication=cluster` among the keys of Kafka's clients, the port has TLS, and a query needs a login of the cluster
+    /// at `bootstrap` with Read on the application's group.
+    ///
+    /// # Errors
+    /// When a key is wrong, or there is no certificate for the port.
+    pub fn protected(
+        self,
+        properties: &Properties,
+        bootstrap: &str,
+    ) -> Result<QueryListener, ListenError> {
+        let access = Access::new(properties, bootstrap)?.map(Arc::new);
+        let peers = Peers::new(properties, access.is_some());
+        Ok(QueryListener { access, peers, ..self })
+    }
+
+    /// The way to the other workers, whose ports are taken to be like this one.
+    pub(crate) fn peers(&self) -> Peers {
+        self.peers.clone()
     }
 
     /// The address that is bound.
@@ -70,8 +96,9 @@ impl QueryListener {
     }
 
     pub(crate) async fn serve(self, queries: Arc<Queries>, stop: CancellationToken) {
-        let router = routes::router(queries, Guard::new(self.addr, Some(&self.advertised)));
-        http_server::serve(self.listener, router, LIMITS, stop).await;
+        let guard = Guard::new(self.addr, Some(&self.advertised));
+        let router = routes::router(queries, guard, self.access.clone());
+        http_login::serve(self.access.as_deref(), self.listener, router, LIMITS, stop).await;
     }
 }
 

@@ -11,6 +11,7 @@ use axum::middleware::{self, Next};
 use axum::response::Response;
 use axum::routing::{get, post};
 use axum::{Json, Router};
+use http_login::{Access, Operation};
 use http_server::Guard;
 use std::sync::Arc;
 
@@ -21,7 +22,15 @@ const OF_ROWS: &[&str] = &["from", "to", "order", "limit", "after", "partition"]
 
 type Reply = Result<Response, QueryError>;
 
-pub(super) fn router(queries: Arc<Queries>, guard: Guard) -> Router {
+/// What a request has to pass.
+struct Checks {
+    guard: Guard,
+    access: Option<Arc<Access>>,
+    group: String,
+}
+
+pub(super) fn router(queries: Arc<Queries>, guard: Guard, access: Option<Arc<Access>>) -> Router {
+    let checks = Checks { guard, access, group: queries.application_id.clone() };
     Router::new()
         .route("/stores", get(stores))
         .route("/stores/{name}/keys/{*key}", get(key))
@@ -30,15 +39,21 @@ pub(super) fn router(queries: Arc<Queries>, guard: Guard) -> Router {
         .route("/stores/{name}/sessions/{*key}", get(sessions))
         .route(peer::PATH, post(read_for_peer))
         .fallback(async || json::error(StatusCode::NOT_FOUND, ROUTES))
-        .layer(middleware::from_fn_with_state(Arc::new(guard), guarded))
+        .layer(middleware::from_fn_with_state(Arc::new(checks), guarded))
         .with_state(queries)
 }
 
-async fn guarded(State(guard): State<Arc<Guard>>, request: Request, next: Next) -> Response {
-    match guard.check(request.method(), request.headers()) {
-        Ok(()) => next.run(request).await,
-        Err(forbidden) => json::error(StatusCode::FORBIDDEN, forbidden),
+async fn guarded(State(checks): State<Arc<Checks>>, request: Request, next: Next) -> Response {
+    let (parts, body) = request.into_parts();
+    if let Err(forbidden) = checks.guard.check(&parts.method, &parts.headers) {
+        return json::error(StatusCode::FORBIDDEN, forbidden);
     }
+    if let Some(access) = &checks.access
+        && let Err(denied) = access.require_on_group(&parts, Operation::Read, &checks.group).await
+    {
+        return denied.respond(json::error);
+    }
+    next.run(Request::from_parts(parts, body)).await
 }
 
 async fn stores(State(queries): State<Arc<Queries>>) -> Response {

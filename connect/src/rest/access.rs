@@ -1,0 +1,93 @@
+//! Which right on the worker's group each request needs, with `rest.authentication=cluster`.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{Request, State};
+use axum::http::request::Parts;
+use axum::http::{Method, Uri};
+use axum::middleware::{Next, from_fn_with_state};
+use axum::response::{IntoResponse, Response};
+use http_login::{Access, Denied, Operation};
+
+use super::RestError;
+
+/// The logins of a worker's ports.
+#[derive(Debug)]
+pub(crate) struct GroupAccess {
+    pub(crate) access: Access,
+    pub(crate) group: String,
+}
+
+impl GroupAccess {
+    /// Puts the login in front of an API.
+    pub(super) fn protect(self: &Arc<Self>, api: Router) -> Router {
+        api.layer(from_fn_with_state(Arc::clone(self), admit))
+    }
+
+    async fn check(&self, request: &Parts) -> Result<(), Denied> {
+        let Some(operation) = needed(&request.method, &request.uri) else { return Ok(()) };
+        self.access.require_on_group(request, operation, &self.group).await
+    }
+}
+
+async fn admit(State(access): State<Arc<GroupAccess>>, request: Request, next: Next) -> Response {
+    let (parts, body) = request.into_parts();
+    match access.check(&parts).await {
+        Ok(()) => next.run(Request::from_parts(parts, body)).await,
+        Err(denied) => {
+            denied.respond(|status, message| RestError { status, message }.into_response())
+        }
+    }
+}
+
+/// `None` for probes and metrics. What is not listed needs Read, with which a user could join the group as a worker.
+fn needed(method: &Method, uri: &Uri) -> Option<Operation> {
+    if !matches!(*method, Method::GET | Method::HEAD) {
+        return Some(Operation::Read);
+    }
+    let segments: Vec<&str> = uri.path().split('/').skip(1).collect();
+    Some(match segments.as_slice() {
+        ["health" | "metrics"] => return None,
+        ["connectors"] if matches!(uri.query(), None | Some("" | "expand=status")) => {
+            Operation::Describe
+        }
+        [""]
+        | ["connectors", _, "status" | "topics"]
+        | ["connectors", _, "tasks", _, "status" | "progress"]
+        | ["connector-plugins"]
+        | ["connector-plugins", _, "config"]
+        | ["admin", "loggers"]
+        | ["admin", "loggers", _] => Operation::Describe,
+        _ => Operation::Read,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn configurations_and_changes_need_read() {
+        let (look, change) = (Some(Operation::Describe), Some(Operation::Read));
+        for (request, expected) in [
+            ("GET /health", None),
+            ("GET /", look),
+            ("GET /connectors?expand=status", look),
+            ("GET /connectors/a/tasks/0/status", look),
+            ("GET /connectors?expand=status&expand=info", change),
+            ("GET /connectors/status", change),
+            ("GET /connectors/health", change),
+            ("GET /connectors/a/config", change),
+            ("GET /connectors/a/tasks", change),
+            ("GET /connectors/a/offsets", change),
+            ("PUT /admin/loggers/root", change),
+            ("PUT /connector-plugins/a/config/validate", change),
+            ("POST /health", change),
+        ] {
+            let (method, uri) = request.split_once(' ').unwrap();
+            let found = needed(&method.parse().unwrap(), &uri.parse().unwrap());
+            assert_eq!(found, expected, "{request}");
+        }
+    }
+}

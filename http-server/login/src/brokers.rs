@@ -1,0 +1,113 @@
+//! Passwords and tokens are verified by logging in to a broker with them.
+
+use std::io;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use base64::Engine as _;
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use http_server::login::{Credentials, Denied, LIFETIME};
+use protocol::ErrorCode;
+use security::Principal;
+use security::sasl::Mechanism;
+use serde_json::Value;
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+use transport::{ClientSecurity, ConnectError};
+
+use crate::settings::Settings;
+
+/// For one login at one broker. It leaves time for others.
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(3);
+
+#[derive(Debug)]
+pub(crate) struct Brokers {
+    pub(crate) settings: Settings,
+    /// That of this process, for its TLS.
+    pub(crate) security: ClientSecurity,
+}
+
+impl Brokers {
+    /// The principal of credentials that a broker accepts, and how long they are valid.
+    pub(crate) async fn verify(
+        &self,
+        credentials: Credentials,
+    ) -> Result<(Principal, Duration), Denied> {
+        for mechanism in &self.settings.mechanisms {
+            let (login, identity) = match (&credentials, mechanism) {
+                (Credentials::Bearer { token }, Mechanism::OauthBearer) => {
+                    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+                    let claimed = claims(token, &self.settings.subject_claim, now);
+                    (self.security.with_token(token), claimed.ok_or(Denied::WrongLogin)?)
+                }
+                (_, Mechanism::OauthBearer) => continue,
+                (Credentials::Basic { user, password }, _) => {
+                    let login = self.security.with_password(*mechanism, user, password);
+                    (login, (Principal::user(user), LIFETIME))
+                }
+                _ => continue,
+            };
+            if self.accept(&login).await? {
+                return Ok(identity);
+            }
+        }
+        Err(Denied::WrongLogin)
+    }
+
+    /// What the first broker that answers makes of a login.
+    async fn accept(&self, login: &ClientSecurity) -> Result<bool, Denied> {
+        for server in &self.settings.servers {
+            match log_in(login, server).await {
+                Ok(()) => return Ok(true),
+                Err(ConnectError::Login { code, .. }) if is_refusal(code) => return Ok(false),
+                Err(error) => tracing::warn!(server, %error, "failed to verify a login there"),
+            }
+        }
+        let why = "no broker of rest.sasl.bootstrap.servers verifies logins now";
+        Err(Denied::Unavailable(why.to_owned()))
+    }
+}
+
+fn is_refusal(code: ErrorCode) -> bool {
+    [ErrorCode::SASL_AUTHENTICATION_FAILED, ErrorCode::UNSUPPORTED_SASL_MECHANISM].contains(&code)
+}
+
+async fn log_in(login: &ClientSecurity, server: &str) -> Result<(), ConnectError> {
+    let host = server.rsplit_once(':').map_or(server, |(host, _)| host.trim_matches(['[', ']']));
+    let exchange = async {
+        let socket = TcpStream::connect(server).await?;
+        socket.set_nodelay(true)?;
+        login.secure(socket, host).await.map(drop)
+    };
+    timeout(LOGIN_TIMEOUT, exchange).await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?
+}
+
+/// Whose token it says it is, and for how long after `now`. That is true once a broker has accepted the token: the signature covers it.
+fn claims(token: &str, subject_claim: &str, now: Duration) -> Option<(Principal, Duration)> {
+    let payload = BASE64_URL_SAFE_NO_PAD.decode(token.split('.').nth(1)?).ok()?;
+    let claims: Value = serde_json::from_slice(&payload).ok()?;
+    // Brokers may trim a name; this one then could not be compared with theirs.
+    let subject = claims.get(subject_claim)?.as_str().filter(|name| name.trim() == *name)?;
+    let end = Duration::try_from_secs_f64(claims.get("exp")?.as_f64()?).ok()?;
+    Some((Principal::user(subject), end.saturating_sub(now)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_token_names_its_user_and_its_end() {
+        let read = |payload: &str| {
+            let token = format!("e30.{}.c2ln", BASE64_URL_SAFE_NO_PAD.encode(payload));
+            claims(&token, "name", Duration::from_secs(100))
+        };
+        let ann = |seconds| Some((Principal::user("ann"), Duration::from_secs(seconds)));
+        assert_eq!(read(r#"{"sub":"bob","name":"ann","exp":107}"#), ann(7));
+        assert_eq!(read(r#"{"name":"ann","exp":99}"#), ann(0));
+        for wrong in
+            [r#"{"name":"ann"}"#, r#"{"name":1,"exp":107}"#, r#"{"name":"ann","exp":-1}"#, "["]
+        {
+            assert_eq!(read(wrong), None, "{wrong}");
+        }
+    }
+}

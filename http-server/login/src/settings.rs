@@ -1,0 +1,97 @@
+//! The keys `rest.*` and `listeners.https.ssl.*`.
+
+use security::Principal;
+use security::sasl::Mechanism;
+use transport::{Properties, SettingsError};
+
+/// `cluster` or `none`.
+pub const AUTHENTICATION: &str = "rest.authentication";
+const SUPER_USERS: &str = "rest.super.users";
+const SERVERS: &str = "rest.sasl.bootstrap.servers";
+const MECHANISMS: &str = "rest.sasl.mechanisms";
+const SUBJECT_CLAIM: &str = "rest.sasl.oauthbearer.sub.claim.name";
+const HTTPS_PREFIX: &str = "listeners.https.";
+
+/// Whether this crate reads a key, beside those of the clients.
+pub fn is_key(key: &str) -> bool {
+    [AUTHENTICATION, SUPER_USERS, SERVERS, MECHANISMS, SUBJECT_CLAIM].contains(&key)
+        || key.strip_prefix(HTTPS_PREFIX).is_some_and(|rest| rest.starts_with("ssl."))
+}
+
+/// Whether the keys ask for a protected API.
+///
+/// # Errors
+/// When `rest.authentication` has an unknown value, or other keys ask for a protection that the API would not have.
+pub fn is_on(properties: &Properties) -> Result<bool, SettingsError> {
+    let why = match given(properties, AUTHENTICATION).map(str::to_ascii_lowercase).as_deref() {
+        Some("cluster") => return Ok(true),
+        Some("none") => return Ok(false),
+        Some(_) => "write cluster or none".to_owned(),
+        None => match properties.keys().find(|key| is_key(key) && given(properties, key).is_some())
+        {
+            Some(key) => {
+                format!("{key} has an effect only with the value cluster; write cluster or none")
+            }
+            None => return Ok(false),
+        },
+    };
+    Err(SettingsError::new(AUTHENTICATION, why))
+}
+
+#[derive(Debug, PartialEq)]
+pub(crate) struct Settings {
+    pub(crate) super_users: Vec<Principal>,
+    /// `host:port` of listeners with SASL.
+    pub(crate) servers: Vec<String>,
+    /// In the order in which they are tried.
+    pub(crate) mechanisms: Vec<Mechanism>,
+    pub(crate) subject_claim: String,
+}
+
+impl Settings {
+    pub(crate) fn new(properties: &Properties, bootstrap: &str) -> Result<Settings, SettingsError> {
+        let list = |key, default, separator| {
+            let text: &str = given(properties, key).unwrap_or(default);
+            text.split::<char>(separator).map(str::trim).filter(|part| !part.is_empty())
+        };
+        let super_users = list(SUPER_USERS, "", ';').map(|user| {
+            user.parse::<Principal>().map_err(|why| SettingsError::new(SUPER_USERS, why))
+        });
+        let mechanisms = list(MECHANISMS, "SCRAM-SHA-512,SCRAM-SHA-256", ',').map(|name| {
+            let why = format!("{name} is not SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER");
+            Mechanism::named(name).ok_or_else(|| SettingsError::new(MECHANISMS, why))
+        });
+        let servers = list(SERVERS, bootstrap, ',').map(|server| {
+            let address = server.split_once("://").map_or(server, |(_, address)| address);
+            match address.rsplit_once(':').map(|(_, port)| port.parse::<u16>()) {
+                Some(Ok(_)) => Ok(address.to_owned()),
+                _ => Err(SettingsError::new(SERVERS, format!("{server} is not HOST:PORT"))),
+            }
+        });
+        Ok(Settings {
+            super_users: super_users.collect::<Result<_, _>>()?,
+            servers: servers.collect::<Result<_, _>>()?,
+            mechanisms: mechanisms.collect::<Result<_, _>>()?,
+            subject_claim: given(properties, SUBJECT_CLAIM).unwrap_or("sub").to_owned(),
+        })
+    }
+}
+
+/// The `ssl.*` keys of the API and of requests to its other instances. As in Kafka Connect, those of `listeners.https.` replace all of
+/// the clients'.
+pub(crate) fn tls(properties: &Properties) -> Properties {
+    let with_prefix = |prefix: &str| -> Properties {
+        let keys =
+            properties.iter().filter_map(|(key, value)| Some((key.strip_prefix(prefix)?, value)));
+        let keys = keys.filter(|(key, _)| key.starts_with("ssl."));
+        keys.map(|(key, value)| (key.to_owned(), value.clone())).collect()
+    };
+    Some(with_prefix(HTTPS_PREFIX)).filter(|own| !own.is_empty()).unwrap_or_else(|| with_prefix(""))
+}
+
+fn given<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
+    properties.get(key).map(|value| value.trim()).filter(|value| !value.is_empty())
+}
+
+#[cfg(test)]
+mod tests;

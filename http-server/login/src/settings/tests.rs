@@ -1,0 +1,35 @@
+use super::*;
+
+fn properties(pairs: &[(&str, &str)]) -> Properties {
+    pairs.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect()
+}
+
+#[test]
+fn a_key_that_asks_for_protection_is_never_ignored() {
+    assert!(!is_on(&properties(&[("ssl.keystore.type", "PEM")])).unwrap());
+    assert!(is_on(&properties(&[(AUTHENTICATION, " Cluster")])).unwrap());
+    assert!(!is_on(&properties(&[(AUTHENTICATION, "none"), (SUPER_USERS, "User:a")])).unwrap());
+    for key in [AUTHENTICATION, SUPER_USERS, "listeners.https.ssl.keystore.location"] {
+        assert_eq!(is_on(&properties(&[(key, "on")])).unwrap_err().key(), AUTHENTICATION);
+    }
+}
+
+#[test]
+fn lists_are_read_and_a_wrong_one_is_named() {
+    let given = properties(&[(SUPER_USERS, "User:CN=a,O=b; User:vltava:operator")]);
+    let settings = Settings::new(&given, "a:1, SSL://[::1]:2").unwrap();
+    assert_eq!(settings.super_users, ["CN=a,O=b", "vltava:operator"].map(Principal::user));
+    assert_eq!(settings.servers, ["a:1", "[::1]:2"]);
+    assert_eq!(settings.mechanisms, [Mechanism::ScramSha512, Mechanism::ScramSha256]);
+    for key in [SUPER_USERS, SERVERS, MECHANISMS] {
+        assert_eq!(Settings::new(&properties(&[(key, "x")]), "a:1").unwrap_err().key(), key);
+    }
+}
+
+#[test]
+fn the_keys_of_https_replace_all_of_the_clients() {
+    let mut given = properties(&[("ssl.a", "1"), ("ssl.b", "2"), ("sasl.c", "3")]);
+    assert_eq!(tls(&given), properties(&[("ssl.a", "1"), ("ssl.b", "2")]));
+    given.insert("listeners.https.ssl.a".to_owned(), "4".to_owned());
+    assert_eq!(tls(&given), properties(&[("ssl.a", "4")]));
+}

@@ -1,0 +1,70 @@
+//! Which connections a port has, and which one is closed to make room.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use tokio::sync::Notify;
+use tokio::task::{AbortHandle, JoinSet};
+
+use crate::state::State;
+
+/// The open connections of a port.
+#[derive(Default)]
+pub(crate) struct Connections {
+    tasks: JoinSet<()>,
+    /// The oldest first.
+    open: VecDeque<(AbortHandle, State)>,
+    /// One of them has begun to wait for its client.
+    waits: Arc<Notify>,
+}
+
+impl Connections {
+    /// Returns when there are fewer than `limit`.
+    pub(crate) async fn make_room(&mut self, limit: usize) {
+        loop {
+            while self.tasks.try_join_next().is_some() {}
+            self.open.retain(|(task, _)| !task.is_finished());
+            if self.open.len() < limit.max(1) {
+                return;
+            }
+            if self.close_oldest() {
+                tracing::debug!("closed an HTTP connection to make room for another");
+                continue;
+            }
+            tokio::select! {
+                _ = self.tasks.join_next() => {}
+                () = self.waits.notified() => {}
+            }
+        }
+    }
+
+    /// Closes the oldest connection that waits for its client. False when all have a request to answer.
+    fn close_oldest(&mut self) -> bool {
+        let oldest = self.open.iter().position(|(_, state)| state.may_close());
+        let Some((task, _)) = oldest.and_then(|oldest| self.open.remove(oldest)) else {
+            return false;
+        };
+        task.abort();
+        true
+    }
+
+    pub(crate) fn add<F>(&mut self, serve: impl FnOnce(State) -> F)
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
+        let state = State::new(Arc::clone(&self.waits));
+        let task = self.tasks.spawn(serve(state.clone()));
+        self.open.push_back((task, state));
+    }
+
+    /// Waits for the requests that are being handled; what else is open is closed.
+    pub(crate) async fn end(mut self) {
+        loop {
+            while self.close_oldest() {}
+            tokio::select! {
+                ended = self.tasks.join_next() => if ended.is_none() { return },
+                () = self.waits.notified() => {}
+            }
+        }
+    }
+}

@@ -1,0 +1,48 @@
+//! The header `Authorization`.
+
+use std::fmt;
+
+use axum::http::{HeaderMap, header};
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+
+use super::Denied;
+
+/// Room for a token with many claims.
+const MAX_HEADER_BYTES: usize = 16 << 10;
+
+/// What a request logs in with. No part is empty or has a control character, which SASL's messages use as separators.
+#[derive(Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Credentials {
+    Basic { user: String, password: String },
+    Bearer { token: String },
+}
+
+impl Credentials {
+    pub(super) fn of(headers: &HeaderMap) -> Result<Option<Credentials>, Denied> {
+        let Some(value) = headers.get(header::AUTHORIZATION) else { return Ok(None) };
+        let text = value.to_str().ok().filter(|text| text.len() <= MAX_HEADER_BYTES);
+        text.and_then(Credentials::parse).map(Some).ok_or(Denied::WrongLogin)
+    }
+
+    fn parse(text: &str) -> Option<Credentials> {
+        let part = |text: &str| {
+            (!text.is_empty() && !text.contains(char::is_control)).then(|| text.to_owned())
+        };
+        let (scheme, rest) = text.trim().split_once(' ')?;
+        if scheme.eq_ignore_ascii_case("Bearer") {
+            return Some(Credentials::Bearer { token: part(rest.trim())? });
+        }
+        let encoded = scheme.eq_ignore_ascii_case("Basic").then_some(rest.trim())?;
+        let decoded = String::from_utf8(BASE64_STANDARD.decode(encoded).ok()?).ok()?;
+        let (user, password) = decoded.split_once(':')?;
+        Some(Credentials::Basic { user: part(user)?, password: part(password)? })
+    }
+}
+
+impl fmt::Debug for Credentials {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("[hidden]")
+    }
+}

@@ -1,0 +1,63 @@
+//! Credentials that were verified lately. Only their hashes are kept, under a key that dies with the process.
+
+use std::collections::HashMap;
+use std::fmt;
+
+use ring::hmac;
+use ring::rand::SystemRandom;
+use security::Principal;
+use tokio::time::Instant;
+
+use super::Credentials;
+
+pub(super) const MAX_REMEMBERED: usize = 4_096;
+
+pub(super) type Digest = Vec<u8>;
+
+pub(super) struct Remembered {
+    /// Without random numbers, nothing is remembered.
+    key: Option<hmac::Key>,
+    /// With the end of each.
+    principals: HashMap<Digest, (Principal, Instant)>,
+}
+
+impl Default for Remembered {
+    fn default() -> Remembered {
+        let key = hmac::Key::generate(hmac::HMAC_SHA256, &SystemRandom::new()).ok();
+        Remembered { key, principals: HashMap::new() }
+    }
+}
+
+impl Remembered {
+    pub(super) fn digest(&self, credentials: &Credentials) -> Option<Digest> {
+        // A user is not empty, and has no colon.
+        let (user, secret) = match credentials {
+            Credentials::Basic { user, password } => (user.as_str(), password),
+            Credentials::Bearer { token } => ("", token),
+        };
+        let text = format!("{user}:{secret}");
+        Some(hmac::sign(self.key.as_ref()?, text.as_bytes()).as_ref().to_vec())
+    }
+
+    pub(super) fn get(&self, digest: &Digest, now: Instant) -> Option<Principal> {
+        let (principal, end) = self.principals.get(digest)?;
+        (now < *end).then(|| principal.clone())
+    }
+
+    /// When there is no room, the one that ends first is forgotten.
+    pub(super) fn insert(&mut self, digest: Digest, principal: Principal, end: Instant) {
+        if self.principals.len() >= MAX_REMEMBERED
+            && let Some((first, _)) = self.principals.iter().min_by_key(|(_, (_, end))| *end)
+        {
+            let first = first.clone();
+            self.principals.remove(&first);
+        }
+        self.principals.insert(digest, (principal, end));
+    }
+}
+
+impl fmt::Debug for Remembered {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Remembered").field("count", &self.principals.len()).finish_non_exhaustive()
+    }
+}

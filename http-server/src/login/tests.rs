@@ -1,0 +1,99 @@
+use std::cell::Cell;
+use std::future::{pending, ready};
+use std::net::Ipv4Addr;
+
+use axum::http::{Request, header};
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use futures_util::FutureExt as _;
+
+use super::remembered::MAX_REMEMBERED;
+use super::*;
+
+fn request(is_encrypted: bool, certificate: Option<&str>, authorization: Option<&str>) -> Parts {
+    let certificate = certificate.map(Principal::user);
+    let caller = Caller { address: Ipv4Addr::LOCALHOST.into(), is_encrypted, certificate };
+    let mut request = Request::builder().extension(caller);
+    if let Some(value) = authorization {
+        request = request.header(header::AUTHORIZATION, value);
+    }
+    request.body(()).unwrap().into_parts().0
+}
+
+fn basic(text: &str) -> String {
+    format!("Basic {}", BASE64_STANDARD.encode(text))
+}
+
+/// Takes the password `right:one` of every user, and counts how often it is asked.
+async fn name(logins: &Logins, request: Parts, asked: &Cell<u32>) -> Result<String, Denied> {
+    let verify = |credentials| {
+        asked.set(asked.get() + 1);
+        ready(match credentials {
+            Credentials::Basic { user, password } if password == "right:one" => {
+                Ok((Principal::user(&user), Duration::MAX))
+            }
+            Credentials::Bearer { token } => Ok((Principal::user(&token), Duration::ZERO)),
+            Credentials::Basic { .. } => Err(Denied::WrongLogin),
+        })
+    };
+    Ok(logins.user(&request, verify).await?.principal.name().to_owned())
+}
+
+#[tokio::test]
+async fn only_right_credentials_are_remembered_and_no_longer_than_they_are_valid() {
+    let (logins, asked) = (Logins::default(), Cell::new(0));
+    for (header, expected, times) in [
+        (basic("ann:right:one"), Ok("ann"), 1),
+        (basic("ann:wrong"), Err(Denied::WrongLogin), 2),
+        (basic("bob:right:one"), Ok("bob"), 1),
+        ("bearer ann:right:one".to_owned(), Ok("ann:right:one"), 2),
+    ] {
+        asked.set(0);
+        for _ in 0..2 {
+            let found = name(&logins, request(true, Some("other"), Some(&header)), &asked).await;
+            assert_eq!(found, expected.clone().map(str::to_owned));
+        }
+        assert_eq!(asked.get(), times, "{header}");
+    }
+}
+
+#[tokio::test]
+async fn nothing_is_verified_without_tls_or_of_a_malformed_header() {
+    let (logins, asked) = (Logins::default(), Cell::new(0));
+    let plain = request(false, None, Some(&basic("ann:right:one")));
+    assert_eq!(name(&logins, plain, &asked).await, Err(Denied::NotEncrypted));
+    assert_eq!(name(&logins, request(true, None, None), &asked).await, Err(Denied::NoLogin));
+    assert_eq!(name(&logins, request(true, Some("ann"), None), &asked).await.unwrap(), "ann");
+    let malformed = ["ann", ":right:one", "ann:", "ann\0bob:right:one"].map(basic);
+    for header in malformed.iter().map(String::as_str).chain(["Basic", "Basic !", "Digest a"]) {
+        let found = name(&logins, request(true, Some("ann"), Some(header)), &asked).await;
+        assert_eq!(found, Err(Denied::WrongLogin), "{header}");
+    }
+    assert_eq!(asked.get(), 0);
+}
+
+#[tokio::test]
+async fn few_credentials_are_verified_at_a_time() {
+    let (logins, asked) = (Logins::default(), Cell::new(0));
+    let request = request(true, None, Some(&basic("ann:slow")));
+    let verify = |_| {
+        asked.set(asked.get() + 1);
+        pending()
+    };
+    let mut all: Vec<_> = (0..20).map(|_| Box::pin(logins.user(&request, verify))).collect();
+    assert!(all.iter_mut().all(|one| one.now_or_never().is_none()));
+    assert_eq!(asked.get(), MAX_VERIFICATIONS);
+}
+
+#[test]
+fn credentials_are_forgotten_at_their_end_and_to_make_room() {
+    let (mut remembered, now) = (Remembered::default(), Instant::now());
+    let digest = |number: usize| number.to_be_bytes().to_vec();
+    for number in 0..=MAX_REMEMBERED {
+        let end = now + LIFETIME + Duration::from_secs(number as u64);
+        remembered.insert(digest(number), Principal::user("ann"), end);
+    }
+    assert_eq!(remembered.get(&digest(0), now), None);
+    assert_eq!(remembered.get(&digest(1), now), Some(Principal::user("ann")));
+    assert_eq!(remembered.get(&digest(1), now + 2 * LIFETIME), None);
+}
