@@ -6,6 +6,7 @@ use protocol::Str;
 use quorum::MetadataImage;
 
 use crate::api::fetch::Sessions;
+use crate::authorization::Authorization;
 use crate::broker_config::BrokerConfig;
 use crate::broker_epoch::BrokerEpoch;
 use crate::clock::Clock;
@@ -28,6 +29,7 @@ pub struct Broker {
     pub(crate) config: BrokerConfig,
     /// Kafka's configs as they hold for this broker and its topics.
     pub(crate) configs: Arc<Configs>,
+    pub(crate) authorization: Authorization,
     pub(crate) cluster_id: Str,
     /// What this node is to the cluster.
     pub(crate) roles: Roles,

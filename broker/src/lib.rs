@@ -13,6 +13,7 @@
 //! | [`image_cell`], [`broker_epoch`], [`clock`] | the metadata, the registration and the time as of now |
 //! | [`listener`], [`connection`] | sockets, frames, pipelining, writing |
 //! | [`dispatch`] | the table of APIs; which request goes where |
+//! | [`authorization`] | whether a request may be handled; the audit log |
 //! | `api` | one file an API |
 //! | [`partition`] | partitions: decisions without I/O, and the log under them |
 //! | [`peers`] | requests to other brokers |
@@ -36,6 +37,7 @@
 
 mod admin;
 mod api;
+mod authorization;
 mod broker_config;
 mod broker_epoch;
 mod clock;

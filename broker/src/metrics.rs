@@ -60,6 +60,7 @@ pub(crate) struct Metrics {
     /// Likewise of `__transaction_state`.
     pub(crate) skipped_transaction_records: Counter<u64, AtomicU64>,
     partition_errors: Family<ErrorLabels, Counter>,
+    denials: Family<ApiLabels, Counter>,
     pub(crate) quotas: QuotaMetrics,
 }
 
@@ -77,6 +78,12 @@ impl Metrics {
             "bad_requests",
             "Requests that closed their connection because they could not be read or served",
             bad_requests.clone(),
+        );
+        let denials = Family::default();
+        registry.register(
+            "authorization_denials",
+            "Operations that clients asked for and were denied, by API",
+            denials.clone(),
         );
         let connections = Gauge::default();
         registry.register("connections", "Client connections now open", connections.clone());
@@ -157,6 +164,7 @@ impl Metrics {
             registry,
             requests,
             bad_requests,
+            denials,
             connections,
             bytes_in,
             bytes_out,
@@ -180,6 +188,11 @@ impl Metrics {
     pub(crate) fn partition_error(&self, key: ApiKey, code: ErrorCode) {
         let labels = ErrorLabels { api: key.name(), code: code.name() };
         self.partition_errors.get_or_create(&labels).inc();
+    }
+
+    /// Counts an operation that a client was denied.
+    pub(crate) fn denial(&self, key: ApiKey) {
+        self.denials.get_or_create(&ApiLabels { api: key.name() }).inc();
     }
 
     /// Counts a request.

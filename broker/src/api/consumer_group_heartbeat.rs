@@ -6,6 +6,8 @@ use groups::ConsumerHeartbeat;
 use groups::consumer::unserved_consumer;
 use protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 use protocol::{ErrorCode, Str, Uuid};
+use security::acl::Operation::Describe;
+use security::acl::ResourceType;
 
 use crate::context::{Broker, RequestContext};
 
@@ -25,5 +27,10 @@ pub(crate) async fn handle(
         client_id: Str::copy(ctx.client_id.as_deref().unwrap_or_default()),
         client_host: Str::from(format!("/{}", ctx.identity.peer.ip())),
     };
-    broker.groups.consumer_heartbeat(beat).await
+    let (node, member) = (Arc::downgrade(broker), Arc::clone(&ctx.identity));
+    let is_visible = move |topic: &str| {
+        node.upgrade()
+            .is_some_and(|node| node.allows(&member, Describe, ResourceType::Topic, topic))
+    };
+    broker.groups.consumer_heartbeat(beat, is_visible).await
 }

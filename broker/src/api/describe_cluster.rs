@@ -6,6 +6,7 @@ use protocol::messages::describe_cluster_response::DescribeClusterBroker;
 use protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
 use protocol::{ErrorCode, Str};
 
+use super::metadata::CLUSTER_OPERATIONS;
 use crate::context::{Broker, RequestContext};
 
 /// `endpoint_type` of brokers, and of controllers.
@@ -46,6 +47,11 @@ pub(crate) async fn handle(
         cluster_id: broker.cluster_id.clone(),
         controller_id: broker.controller_for_clients(),
         brokers,
+        cluster_authorized_operations: if request.include_cluster_authorized_operations {
+            CLUSTER_OPERATIONS
+        } else {
+            i32::MIN
+        },
         ..Default::default()
     }
 }

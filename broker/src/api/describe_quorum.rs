@@ -13,7 +13,7 @@ use super::describe_cluster::voter_address;
 use crate::context::{Broker, RequestContext};
 
 /// Kafka's name of the metadata log as a topic; it has one partition.
-const METADATA_TOPIC: &str = "__cluster_metadata";
+pub(crate) const METADATA_TOPIC: &str = "__cluster_metadata";
 
 /// First version that says when replicas fetched.
 const WITH_TIMES: i16 = 1;

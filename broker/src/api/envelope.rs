@@ -5,6 +5,8 @@ use std::sync::Arc;
 use protocol::ErrorCode;
 use protocol::messages::{EnvelopeRequest, EnvelopeResponse};
 
+use crate::cluster::envelope;
+use crate::connection::CloseReason;
 use crate::context::{Broker, RequestContext};
 use crate::dispatch;
 
@@ -18,8 +20,13 @@ pub(crate) async fn handle(
     if !broker.quorum.leads() {
         return failed(ErrorCode::NOT_CONTROLLER);
     }
-    match dispatch::answer_forwarded(broker, &ctx.identity, request.request_data).await {
+    let client = match envelope::client_of(&request, &ctx.identity) {
+        Ok(client) => Arc::new(client),
+        Err(code) => return failed(code),
+    };
+    match dispatch::answer_forwarded(broker, &client, request.request_data).await {
         Ok(response_data) => EnvelopeResponse { response_data: Some(response_data), error_code: 0 },
+        Err(CloseReason::AclsNotKnown) => failed(ErrorCode::NOT_CONTROLLER),
         Err(reason) => {
             tracing::warn!(peer = %ctx.identity.peer, "a forwarded request is refused: {reason}");
             failed(ErrorCode::INVALID_REQUEST)

@@ -45,11 +45,13 @@ const MAX_RESPONSE_BYTES: usize = 1024 * 1024 * 1024;
 const MAX_WAIT_MS: u64 = 5 * 60 * 1000;
 const READ_COMMITTED: i8 = 1;
 
-/// Answers at once, or when there are `min_bytes`, or when the client's wait is over.
+/// Answers at once, or when there are `min_bytes`, or when the client's wait is over. `refused`: the topics that the authorizer has taken
+/// out of the request.
 pub(crate) fn handle(
     broker: &Arc<Broker>,
     ctx: RequestContext,
     mut request: FetchRequest,
+    refused: Vec<FetchableTopicResponse>,
 ) -> Result<Reply, CloseReason> {
     let reader = follower::reader(broker, &ctx, &request);
     if let Reader::Consumer { .. } = reader {
@@ -70,7 +72,8 @@ pub(crate) fn handle(
         let response = FetchResponse { error_code, ..Default::default() };
         return Ok(Reply::Now(encode_response(&ctx, &response)?));
     }
-    let mut fetch = Fetch { broker: Arc::clone(broker), ctx, request, reader, noted: Vec::new() };
+    let mut fetch =
+        Fetch { broker: Arc::clone(broker), ctx, request, reader, noted: Vec::new(), refused };
     fetch.note_follower();
     let fetch = fetch;
     let round = fetch.read(true);
@@ -126,6 +129,8 @@ struct Fetch {
     reader: Reader,
     /// Of a follower: what became of each partition's part, in the request's order; whether it is to be answered at once.
     noted: Vec<Result<bool, ErrorCode>>,
+    /// What the client may not read.
+    refused: Vec<FetchableTopicResponse>,
 }
 
 /// What one pass over all partitions gave.
@@ -158,6 +163,7 @@ impl Fetch {
             self.count_fetched(&round);
         }
         self.name_leaders(&mut round.response);
+        round.response.responses.extend_from_slice(&self.refused);
         encode_response(&self.ctx, &round.response)
     }
 

@@ -9,11 +9,12 @@ use protocol::messages::metadata_response::{
     MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
 };
 use protocol::messages::{CreateTopicsRequest, MetadataRequest, MetadataResponse};
-use protocol::{ErrorCode, Str};
+use protocol::{ApiKey, ErrorCode, Str};
 use quorum::MetadataImage;
 use quorum::controller::check_topic_name;
 use quorum::image::{PartitionImage, TopicImage};
 
+use crate::authorization::Access;
 use crate::cluster::to_controller;
 use crate::config::Configs;
 use crate::context::{Broker, RequestContext};
@@ -28,14 +29,14 @@ const CREATE_TIMEOUT_MS: i32 = 3_000;
 /// Topics that one request may create.
 const MAX_CREATED_PER_REQUEST: usize = 1_000;
 /// Read, write, create, delete, alter, describe, describe configs, alter configs: `AclOperation` codes as bits (KIP-430).
-/// Everybody may do everything as long as there are no ACLs.
+/// Everybody may do everything where there is no authorizer.
 pub(super) const TOPIC_OPERATIONS: i32 = 0b1101_1111_1000;
 /// Create, alter, describe, cluster action, describe configs, alter configs, idempotent write.
-const CLUSTER_OPERATIONS: i32 = 0b1_1111_1010_0000;
+pub(super) const CLUSTER_OPERATIONS: i32 = 0b1_1111_1010_0000;
 
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
-    _ctx: &RequestContext,
+    ctx: &RequestContext,
     request: MetadataRequest,
     version: i16,
 ) -> MetadataResponse {
@@ -44,7 +45,7 @@ pub(crate) async fn handle(
     if let Some(wanted) = &wanted
         && may_create
     {
-        create_missing(broker, wanted).await;
+        create_missing(broker, ctx, wanted).await;
     }
     let image = broker.image();
     let operations =
@@ -85,23 +86,33 @@ fn brokers(image: &MetadataImage) -> Vec<MetadataResponseBroker> {
 
 /// Creates the topics that do not exist yet, as a use of them asks for. What cannot be created is answered as unknown
 /// or invalid by the lookup that follows.
-async fn create_missing(broker: &Arc<Broker>, wanted: &[MetadataRequestTopic]) {
+async fn create_missing(
+    broker: &Arc<Broker>,
+    ctx: &RequestContext,
+    wanted: &[MetadataRequestTopic],
+) {
     let image = broker.image();
     if !broker.configs.broker_bool(&image, "auto.create.topics.enable") {
         return;
     }
+    // The controller sees this broker, not the client. A topic may have been deleted since the request was authorized.
+    let access = Access::of(broker, ctx, ApiKey::Metadata);
     let missing = wanted
         .iter()
         .filter(|topic| topic.topic_id.is_zero())
         .filter_map(|topic| topic.name.as_ref())
         .filter(|name| image.topic(name).is_none() && check_topic_name(name).is_ok())
         .filter(|name| !is_internal(name))
+        .filter(|name| access.as_ref().is_none_or(|access| access.require_to_create(name).is_ok()))
         .take(MAX_CREATED_PER_REQUEST);
     let topics: Vec<_> = missing.map(|name| by_default(&broker.configs, name)).collect();
     if topics.is_empty() {
         return;
     }
     let names: Vec<Str> = topics.iter().map(|topic| topic.name.clone()).collect();
+    if let Some(access) = &access {
+        access.log_topics(&names);
+    }
     let request =
         CreateTopicsRequest { topics, timeout_ms: CREATE_TIMEOUT_MS, ..Default::default() };
     let timeout = Duration::from_millis(CREATE_TIMEOUT_MS as u64);

@@ -4,6 +4,7 @@
 //! the hot path: they return a [`crate::connection::Reply`] and allocate nothing for a record. All others are
 //! `async fn handle(broker, ctx, request, version) -> Response`.
 
+mod acls;
 pub(crate) mod add_offsets_to_txn;
 pub(crate) mod add_partitions_to_txn;
 pub(crate) mod allocate_producer_ids;
@@ -18,11 +19,14 @@ pub(crate) mod client_quotas;
 pub(crate) mod consumer_group_describe;
 pub(crate) mod consumer_group_heartbeat;
 pub(crate) mod coordinator_topic;
+pub(crate) mod create_acls;
 pub(crate) mod create_partitions;
 pub(crate) mod create_topics;
+pub(crate) mod delete_acls;
 pub(crate) mod delete_groups;
 pub(crate) mod delete_records;
 pub(crate) mod delete_topics;
+pub(crate) mod describe_acls;
 pub(crate) mod describe_cluster;
 pub(crate) mod describe_configs;
 pub(crate) mod describe_groups;

@@ -15,11 +15,11 @@ use crate::context::{Broker, RequestContext};
 use crate::group::FetchedOffset;
 
 /// First version with several groups.
-const BATCHED_FROM: i16 = 8;
+pub(crate) const BATCHED_FROM: i16 = 8;
 /// First version that names topics by id.
-const TOPIC_IDS_FROM: i16 = 10;
+pub(crate) const TOPIC_IDS_FROM: i16 = 10;
 /// First version with an error of the whole answer; before, each partition carries it.
-const TOP_LEVEL_ERROR_FROM: i16 = 2;
+pub(crate) const TOP_LEVEL_ERROR_FROM: i16 = 2;
 
 pub(crate) async fn handle(
     broker: &Arc<Broker>,

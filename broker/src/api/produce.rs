@@ -29,16 +29,18 @@ const TOPIC_ID_VERSION: i16 = 13;
 /// Longest wait for a commit: a client's absurd timeout must not hold its request for ever.
 const MAX_TIMEOUT_MS: u64 = 10 * 60 * 1000;
 
-/// Appends to all partitions at once, on the connection's task; then waits if the client wants acks=all.
+/// Appends to all partitions at once, on the connection's task; then waits if the client wants acks=all. `refused`: the topics that
+/// the authorizer has taken out of the request.
 pub(crate) fn handle(
     broker: &Arc<Broker>,
     ctx: RequestContext,
     request: ProduceRequest,
+    refused: Vec<TopicProduceResponse>,
 ) -> Result<Reply, CloseReason> {
     if request.transactional_id.is_some() {
-        return transactional::handle(broker, ctx, request);
+        return transactional::handle(broker, ctx, request, refused);
     }
-    append(broker, ctx, &request, &[])
+    append(broker, ctx, &request, refused, &[])
 }
 
 /// `shown`: of each partition's batch, in order, that its transaction was verified, or why it is refused; empty where nothing had to be
@@ -47,6 +49,7 @@ fn append(
     broker: &Arc<Broker>,
     ctx: RequestContext,
     request: &ProduceRequest,
+    refused: Vec<TopicProduceResponse>,
     shown: &[Result<Option<Verification>, ErrorCode>],
 ) -> Result<Reply, CloseReason> {
     let acks = request.acks;
@@ -63,8 +66,11 @@ fn append(
         is_transactional: request.transactional_id.is_some(),
         shown,
     };
-    let responses = request.topic_data.iter().map(|topic| append.topic(topic)).collect();
-    let failed = append.failed;
+    let mut responses: Vec<_> =
+        request.topic_data.iter().map(|topic| append.topic(topic)).collect();
+    let denied = refused.iter().find_map(|topic| topic.partition_responses.first());
+    let failed = append.failed.or(denied.map(|partition| ErrorCode(partition.error_code)));
+    responses.extend(refused);
     let answer = Answer { ctx, response: ProduceResponse { responses, ..Default::default() } };
     let Some(wait) = wait else {
         return match (acks, failed) {

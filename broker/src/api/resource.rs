@@ -4,11 +4,11 @@ use protocol::Str;
 use quorum::record::ConfigResource;
 
 /// `ConfigResource.Type.TOPIC`.
-pub(super) const TOPIC: i8 = 2;
+pub(crate) const TOPIC: i8 = 2;
 /// `ConfigResource.Type.BROKER`.
 pub(super) const BROKER: i8 = 4;
 /// `ConfigResource.Type.GROUP`.
-pub(super) const GROUP: i8 = 32;
+pub(crate) const GROUP: i8 = 32;
 
 /// A resource that has no configs here, or that is named wrongly.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]

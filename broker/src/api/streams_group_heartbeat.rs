@@ -10,10 +10,11 @@ use protocol::messages::streams_group_heartbeat_request::Topology;
 use protocol::messages::{
     CreateTopicsRequest, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
 };
-use protocol::{ErrorCode, Str};
+use protocol::{ApiKey, ErrorCode, Str};
 use quorum::controller::{MAX_PARTITIONS_PER_REQUEST, check_topic_name};
 
 use super::metadata::by_default;
+use crate::authorization::Access;
 use crate::cluster::to_controller;
 use crate::config::Configs;
 use crate::context::{Broker, RequestContext};
@@ -21,6 +22,8 @@ use crate::internal_topics::is_internal;
 
 /// How long a heartbeat waits for the controller; the next one tries again. The member's session runs meanwhile.
 const CREATE_TIMEOUT: Duration = Duration::from_secs(2);
+/// So many topics that a member may not create are named to it.
+const MAX_DENIED_NAMES: usize = 20;
 
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
@@ -43,7 +46,7 @@ pub(crate) async fn handle(
     let StreamsAnswer { mut response, missing_topics } =
         broker.groups.streams_heartbeat(&beat).await;
     if !missing_topics.is_empty()
-        && let Err(why) = create(broker, &missing_topics).await
+        && let Err(why) = create(broker, ctx, &missing_topics).await
     {
         let statuses = response.status.iter_mut().flatten();
         for status in statuses.filter(|of| of.status_code == Status::MissingInternalTopics as i8) {
@@ -54,22 +57,51 @@ pub(crate) async fn handle(
 }
 
 /// Whether an application may use topics of the names in its topology.
-fn check_names(topology: &Topology) -> Result<(), String> {
-    for of in &topology.subtopologies {
-        let internal = of.repartition_source_topics.iter().chain(&of.state_changelog_topics);
-        let named = of.source_topics.iter().chain(&of.repartition_sink_topics);
-        for name in named.chain(internal.map(|topic| &topic.name)) {
-            check_topic_name(name).map_err(|why| format!("A topic of the topology: {why}"))?;
-            if is_internal(name) {
-                return Err(format!("A topology can't use the brokers' own topic {name}."));
-            }
+pub(crate) fn check_names(topology: &Topology) -> Result<(), String> {
+    for name in topic_names(topology) {
+        check_topic_name(name).map_err(|why| format!("A topic of the topology: {why}"))?;
+        if is_internal(name) {
+            return Err(format!("A topology can't use the brokers' own topic {name}."));
         }
     }
     Ok(())
 }
 
+/// All topics that a topology names.
+pub(crate) fn topic_names(topology: &Topology) -> impl Iterator<Item = &Str> {
+    topology.subtopologies.iter().flat_map(|of| {
+        let internal = of.repartition_source_topics.iter().chain(&of.state_changelog_topics);
+        let named = of.source_topics.iter().chain(&of.repartition_sink_topics);
+        named.chain(internal.map(|topic| &topic.name))
+    })
+}
+
+/// The member must be allowed to create them all: the controller sees this broker, not the member.
+fn authorize_creation(
+    broker: &Broker,
+    ctx: &RequestContext,
+    missing: &[InternalTopic],
+) -> Result<(), String> {
+    let Some(access) = Access::of(broker, ctx, ApiKey::StreamsGroupHeartbeat) else {
+        return Ok(());
+    };
+    let names = || missing.iter().map(|topic| &topic.name);
+    let denied = names().filter(|name| access.require_to_create(name).is_err());
+    let denied: Vec<_> = denied.take(MAX_DENIED_NAMES).map(Str::as_str).collect();
+    if !denied.is_empty() {
+        return Err(format!("Unauthorized to CREATE on topics {}.", denied.join(", ")));
+    }
+    access.log_topics(names());
+    Ok(())
+}
+
 /// The error says why the first topic was not created that was not.
-async fn create(broker: &Arc<Broker>, missing: &[InternalTopic]) -> Result<(), String> {
+async fn create(
+    broker: &Arc<Broker>,
+    ctx: &RequestContext,
+    missing: &[InternalTopic],
+) -> Result<(), String> {
+    authorize_creation(broker, ctx, missing)?;
     let (mut topics, mut partitions) = (Vec::new(), 0);
     // The next heartbeats create what is too much for one request.
     for topic in missing {

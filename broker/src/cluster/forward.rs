@@ -5,10 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
-use protocol::messages::{EnvelopeRequest, EnvelopeResponse};
+use protocol::messages::EnvelopeResponse;
 use protocol::{ErrorCode, Segment, frame};
 use tokio::time::Instant;
 
+use super::envelope;
 use crate::connection::CloseReason;
 use crate::context::{Broker, RequestContext};
 use crate::dispatch;
@@ -63,12 +64,7 @@ async fn ask(
     request_data: Bytes,
     deadline: Instant,
 ) -> Asked {
-    let address = match ctx.identity.peer.ip() {
-        std::net::IpAddr::V4(ip) => Bytes::copy_from_slice(&ip.octets()),
-        std::net::IpAddr::V6(ip) => Bytes::copy_from_slice(&ip.octets()),
-    };
-    let envelope =
-        EnvelopeRequest { request_data, request_principal: None, client_host_address: address };
+    let Ok(envelope) = envelope::wrap(&ctx.identity, request_data) else { return Asked::Refused };
     let left = deadline.saturating_duration_since(Instant::now());
     let answer = broker.peers.call(node, Channel::Forwarded, VERSION, &envelope, left).await;
     match answer {
@@ -77,6 +73,13 @@ async fn ask(
             None => Asked::Refused,
         },
         Ok(refused) if refused.error_code == ErrorCode::INVALID_REQUEST.0 => Asked::Refused,
+        Ok(refused) if refused.error_code == ErrorCode::CLUSTER_AUTHORIZATION_FAILED.0 => {
+            tracing::warn!(
+                node,
+                "the active controller takes no request from this node: add this node's principal to super.users"
+            );
+            Asked::Refused
+        }
         Ok(_) => Asked::Elsewhere,
         Err(error) => {
             tracing::debug!(node, %error, "a forwarded request was not answered");

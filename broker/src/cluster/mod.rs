@@ -21,6 +21,7 @@
 pub(crate) mod bootstrap;
 mod caught_up;
 pub(crate) mod duties;
+pub(crate) mod envelope;
 pub(crate) mod features;
 pub(crate) mod forward;
 pub(crate) mod founding;

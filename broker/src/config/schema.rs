@@ -13,6 +13,7 @@ use super::nearest::nearest;
 use super::table::{
     broker_config, broker_configs, group_config, group_configs, topic_config, topic_configs,
 };
+use crate::authorization::{STANDARD_AUTHORIZER, super_users};
 
 /// A topic's config that the controller refuses.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -155,6 +156,13 @@ pub(super) fn check_served(def: &ConfigDef, value: &str) -> Result<(), String> {
             if value.trim().parse() == Ok(0) =>
         {
             Err("must not be 0: use -1 to keep records for ever".to_owned())
+        }
+        // A broker that ignored it would serve everybody.
+        "authorizer.class.name" if !["", STANDARD_AUTHORIZER].contains(&value.trim()) => {
+            Err(format!("only {STANDARD_AUTHORIZER} is known"))
+        }
+        "super.users" => {
+            super_users(value).try_for_each(|user| user.map(drop).map_err(|why| why.to_string()))
         }
         "replica.selector.class" => match value.trim().rsplit('.').next() {
             None | Some("" | "RackAwareReplicaSelector" | "LeaderSelector") => Ok(()),

@@ -15,6 +15,8 @@ pub(super) fn topic_has_effect(key: &str) -> bool {
 const BROKER: &[&str] = &[
     "add.partitions.to.txn.retry.backoff.max.ms",
     "add.partitions.to.txn.retry.backoff.ms",
+    "allow.everyone.if.no.acl.found",
+    "authorizer.class.name",
     "auto.create.topics.enable",
     "auto.leader.rebalance.enable",
     "broker.heartbeat.interval.ms",
@@ -140,6 +142,7 @@ const BROKER: &[&str] = &[
     "request.timeout.ms",
     "socket.connection.setup.timeout.ms",
     "socket.request.max.bytes",
+    "super.users",
     "transaction.abort.timed.out.transaction.cleanup.interval.ms",
     "transaction.max.timeout.ms",
     "transaction.partition.verification.enable",

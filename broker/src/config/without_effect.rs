@@ -13,7 +13,7 @@ pub(super) const GROUPS: &[Group] = &[
     Group {
         reason: "There is no TLS, authentication or authorization yet: the broker serves everybody who reaches its port, in plain text.",
         keys: &[
-            "ssl.", "sasl.", "delegation.", "authorizer.class.name", "connection.failed.authentication.delay.ms", "connections.max.reauth.ms",
+            "ssl.", "sasl.", "delegation.", "connection.failed.authentication.delay.ms", "connections.max.reauth.ms",
             "listener.security.protocol.map", "principal.builder.class", "security.",
         ],
     },

@@ -117,6 +117,9 @@ pub(crate) enum CloseReason {
         /// As sent.
         api_version: i16,
     },
+    /// A client has waited too long for this node to learn the ACLs.
+    #[error("this node does not know the ACLs yet")]
+    AclsNotKnown,
     /// The response could not be encoded, which is a bug of ours.
     #[error("a response that cannot be encoded: {0}")]
     Response(#[from] EncodeError),

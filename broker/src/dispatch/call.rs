@@ -8,6 +8,7 @@ use protocol::frame::{self, RequestHeader};
 use protocol::{ApiKey, DecodeError, Decoder, Message, Request, Segment};
 
 use super::table::Api;
+use crate::authorization::{Access, Rule, Verdict};
 use crate::connection::{CloseReason, Reply};
 use crate::context::{Broker, RequestContext};
 use crate::session::Identity;
@@ -64,20 +65,47 @@ impl<'a> Call<'a> {
         })
     }
 
-    /// Runs a handler that may wait. The requests behind it on the connection wait for it, as in Kafka.
-    pub(super) fn run<R, H, F>(mut self, handler: H) -> Result<Reply, CloseReason>
+    /// Applies a rule, and runs a handler that may wait on what it allows. The requests behind it on the connection wait for it, as in Kafka.
+    pub(super) fn run<R, H, F>(mut self, rule: Rule<R>, handler: H) -> Result<Reply, CloseReason>
     where
         R: Request,
         H: FnOnce(Arc<Broker>, RequestContext, R, i16) -> F,
         F: Future<Output = R::Response> + Send + 'static,
     {
-        let request = self.decode::<R>()?;
+        let mut request = self.decode::<R>()?;
         let (key, version) = (self.key, self.header.api_version);
         let correlation_id = self.header.correlation_id;
-        let future = handler(Arc::clone(self.broker), self.context(), request, version);
+        let ctx = self.context();
+        let verdict = Access::of(self.broker, &ctx, key).map(|access| rule(&access, &mut request));
+        let amendment = match verdict {
+            None | Some(Verdict::Serve) => None,
+            Some(Verdict::Amend(amend)) => Some((amend, Arc::clone(self.broker), ctx.clone())),
+            Some(Verdict::Refuse(response)) => {
+                return Ok(Reply::Now(encode(key, version, correlation_id, &response)?));
+            }
+        };
+        let future = handler(Arc::clone(self.broker), ctx, request, version);
         Ok(Reply::Exclusive(Box::pin(async move {
-            encode(key, version, correlation_id, &future.await)
+            let mut response = future.await;
+            if let Some((amend, broker, ctx)) = amendment
+                && let Some(access) = Access::of(&broker, &ctx, key)
+            {
+                amend(&access, &mut response);
+            }
+            encode(key, version, correlation_id, &response)
         })))
+    }
+
+    /// Applies a rule, and runs a handler of the hot path, which is given the results of the topics that the rule has refused.
+    pub(super) fn run_hot<R: Request, T>(
+        mut self,
+        rule: impl FnOnce(&Access<'_>, &mut R) -> Vec<T>,
+        handler: impl FnOnce(&Arc<Broker>, RequestContext, R, Vec<T>) -> Result<Reply, CloseReason>,
+    ) -> Result<Reply, CloseReason> {
+        let (mut request, ctx) = (self.decode::<R>()?, self.context());
+        let refused =
+            Access::of(self.broker, &ctx, self.key).map(|access| rule(&access, &mut request));
+        handler(self.broker, ctx, request, refused.unwrap_or_default())
     }
 }
 

@@ -70,12 +70,15 @@ fn receive(
     if forwards && !call.key.versions().contains(&call.header.api_version) {
         return Err(call.not_served());
     }
-    if !waits && !forwards {
+    let is_undecided = api.needs_rights() && !broker.authorization.can_decide(call.identity);
+    if !waits && !forwards && !is_undecided {
         return api.handle(call);
     }
     let (broker, ctx) = (Arc::clone(broker), call.context());
     Ok(Reply::Exclusive(Box::pin(async move {
-        broker.lifecycle.serving().await;
+        if waits || forwards {
+            broker.lifecycle.serving().await;
+        }
         if forwards {
             return forward::forward(&broker, &ctx, frame).await;
         }
@@ -90,7 +93,11 @@ pub(crate) async fn answer_frame_here(
     frame: Bytes,
 ) -> Result<Vec<Segment>, CloseReason> {
     let call = Call::read(broker, identity, frame)?;
-    match call.api()?.handle(call)? {
+    let api = call.api()?;
+    if api.needs_rights() {
+        broker.authorization.wait_to_decide(identity).await?;
+    }
+    match api.handle(call)? {
         Reply::Now(segments) => Ok(segments),
         Reply::Nothing => Ok(Vec::new()),
         Reply::Later(reply) | Reply::Exclusive(reply) => reply.await,

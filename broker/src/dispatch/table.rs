@@ -1,10 +1,13 @@
-//! The table of APIs: what this node serves, to whom, and by which handler. Routing, forwarding and ApiVersions read it.
+//! The table of APIs: what this node serves, to whom, with which rights, and by which handler. Routing, forwarding, authorization and
+//! ApiVersions read it.
 
 use protocol::messages::ApiVersionsRequest;
 use protocol::{ApiKey, frame};
+use security::acl::Operation;
 
 use super::call::Call;
 use crate::api;
+use crate::authorization::rules;
 use crate::connection::{CloseReason, Reply};
 
 /// Brokers offer it to clients.
@@ -24,6 +27,7 @@ const BROKERS: u8 = 0;
 pub(crate) struct Api {
     pub(crate) key: ApiKey,
     flags: u8,
+    needs_rights: bool,
     handler: fn(Call<'_>) -> Result<Reply, CloseReason>,
 }
 
@@ -51,6 +55,11 @@ impl Api {
         self.has(CONTROLLER)
     }
 
+    /// False where its rule is `anybody`.
+    pub(super) fn needs_rights(&self) -> bool {
+        self.needs_rights
+    }
+
     pub(super) fn handle(&self, call: Call<'_>) -> Result<Reply, CloseReason> {
         (self.handler)(call)
     }
@@ -61,94 +70,105 @@ impl Api {
     }
 }
 
-/// Rows `API, flags, handler`. A handler is a function on the call itself, or, after `async`, one of [`api`] that may wait.
+/// Rows `API, flags, (rule), (handler)`.
+///
+/// A rule is `anybody`; or `cluster` and the operation on the cluster that a [`rules::ClusterRequest`] needs; or a function of [`rules`].
+///
+/// A handler is one of [`api`]: after `async` one that may wait, after `hot` one that returns a [`Reply`]. Only where the rule is
+/// `anybody` may it be a function on the call itself.
 macro_rules! table {
-    (@handler async $module:ident::$function:ident) => {
+    (@needs anybody) => { false };
+    (@needs $($rule:tt)+) => { true };
+    (@rule anybody) => { |_, _| crate::authorization::Verdict::Serve };
+    (@rule cluster $operation:ident) => { |access, request| rules::on_cluster(access, Operation::$operation, request) };
+    (@rule $module:ident::$function:ident) => { rules::$module::$function };
+    (@handler ($($rule:tt)+) async $module:ident::$function:ident) => {
         |call| {
-            call.run(|broker, ctx, request, version| async move {
+            call.run(table!(@rule $($rule)+), |broker, ctx, request, version| async move {
                 api::$module::$function(&broker, &ctx, request, version).await
             })
         }
     };
-    (@handler $function:ident) => { $function };
-    ($($key:ident, $flags:expr, ($($handler:tt)+);)*) => {
-        &[$(Api { key: ApiKey::$key, flags: $flags, handler: table!(@handler $($handler)+) }),*]
+    (@handler ($($rule:tt)+) hot $module:ident::$function:ident) => {
+        |call| call.run_hot(table!(@rule $($rule)+), api::$module::$function)
+    };
+    (@handler (anybody) $function:path) => { $function };
+    ($($key:ident, $flags:expr, ($($rule:tt)+), ($($handler:tt)+);)*) => {
+        &[$(Api {
+            key: ApiKey::$key,
+            flags: $flags,
+            needs_rights: table!(@needs $($rule)+),
+            handler: table!(@handler ($($rule)+) $($handler)+),
+        }),*]
     };
 }
 
 /// The most frequent ones come first.
 #[rustfmt::skip]
 const TABLE: &[Api] = table! {
-    Produce, CLIENTS, (produce);
-    Fetch, CLIENTS, (fetch);
-    ListOffsets, CLIENTS, (async list_offsets::handle);
-    Metadata, CLIENTS, (async metadata::handle);
-    OffsetCommit, CLIENTS, (async offset_commit::handle);
-    OffsetFetch, CLIENTS, (async offset_fetch::handle);
-    FindCoordinator, CLIENTS, (async find_coordinator::handle);
-    JoinGroup, CLIENTS, (async join_group::handle);
-    Heartbeat, CLIENTS, (async heartbeat::handle);
-    LeaveGroup, CLIENTS, (async leave_group::handle);
-    SyncGroup, CLIENTS, (async sync_group::handle);
-    ConsumerGroupHeartbeat, CLIENTS, (async consumer_group_heartbeat::handle);
-    ConsumerGroupDescribe, CLIENTS, (async consumer_group_describe::handle);
-    StreamsGroupHeartbeat, CLIENTS, (async streams_group_heartbeat::handle);
-    StreamsGroupDescribe, CLIENTS, (async streams_group_describe::handle);
-    DescribeGroups, CLIENTS, (async describe_groups::handle);
-    ListGroups, CLIENTS, (async list_groups::handle);
-    ApiVersions, CLIENTS | TOOLS | NODES, (api_versions);
-    CreateTopics, CLIENTS | TOOLS | NODES | CONTROLLER, (async mutations::create_topics);
-    DeleteTopics, CLIENTS | TOOLS | CONTROLLER, (async mutations::delete_topics);
-    DeleteRecords, CLIENTS, (async delete_records::handle);
-    InitProducerId, CLIENTS, (async init_producer_id::handle);
-    AddPartitionsToTxn, CLIENTS, (async add_partitions_to_txn::handle);
-    AddOffsetsToTxn, CLIENTS, (async add_offsets_to_txn::handle);
-    EndTxn, CLIENTS, (async end_txn::handle);
-    TxnOffsetCommit, CLIENTS, (async txn_offset_commit::handle);
-    OffsetForLeaderEpoch, CLIENTS, (async offset_for_leader_epoch::handle);
-    DescribeConfigs, CLIENTS | TOOLS, (async describe_configs::handle);
-    AlterConfigs, CLIENTS | TOOLS | CONTROLLER, (async alter_configs::handle);
-    CreatePartitions, CLIENTS | TOOLS | CONTROLLER, (async mutations::create_partitions);
-    DeleteGroups, CLIENTS, (async delete_groups::handle);
-    IncrementalAlterConfigs, CLIENTS | TOOLS | CONTROLLER, (async incremental_alter_configs::handle);
-    OffsetDelete, CLIENTS, (async offset_delete::handle);
-    DescribeClientQuotas, CLIENTS, (async client_quotas::describe);
-    AlterClientQuotas, CLIENTS | TOOLS | CONTROLLER, (async client_quotas::alter);
-    DescribeCluster, CLIENTS | TOOLS, (async describe_cluster::handle);
-    ListConfigResources, CLIENTS, (async list_config_resources::handle);
-    ElectLeaders, CLIENTS | TOOLS | CONTROLLER, (async elect_leaders::handle);
-    AlterPartitionReassignments, CLIENTS | TOOLS | CONTROLLER, (async alter_partition_reassignments::handle);
-    ListPartitionReassignments, CLIENTS | TOOLS, (async list_partition_reassignments::handle);
-    UnregisterBroker, CLIENTS | TOOLS | CONTROLLER, (async unregister_broker::handle);
-    UpdateFeatures, CLIENTS | TOOLS | CONTROLLER, (async update_features::handle);
-    DescribeQuorum, CLIENTS | TOOLS | CONTROLLER, (async describe_quorum::handle);
-    AddRaftVoter, CLIENTS | TOOLS | CONTROLLER, (async raft_voters::add);
-    RemoveRaftVoter, CLIENTS | TOOLS | CONTROLLER, (async raft_voters::remove);
-    DescribeTopicPartitions, CLIENTS, (async describe_topic_partitions::handle);
-    AlterReplicaLogDirs, CLIENTS, (async alter_replica_log_dirs::handle);
-    DescribeLogDirs, CLIENTS, (async describe_log_dirs::handle);
-    DescribeProducers, CLIENTS, (async describe_producers::handle);
-    WriteTxnMarkers, CLIENTS, (async write_txn_markers::handle);
-    DescribeTransactions, CLIENTS, (async describe_transactions::handle);
-    ListTransactions, CLIENTS, (async list_transactions::handle);
-    PartitionTraffic, BROKERS, (async partition_traffic::handle);
-    QuorumMessage, NODES, (async quorum_message::handle);
-    BrokerRegistration, NODES, (async broker_registration::handle);
-    BrokerHeartbeat, NODES, (async broker_heartbeat::handle);
-    AlterPartition, NODES, (async alter_partition::handle);
-    AllocateProducerIds, NODES, (async allocate_producer_ids::handle);
-    Envelope, NODES, (async envelope::handle);
+    Produce, CLIENTS, (records::produce), (hot produce::handle);
+    Fetch, CLIENTS, (records::fetch), (hot fetch::handle);
+    ListOffsets, CLIENTS, (partitions::list_offsets), (async list_offsets::handle);
+    Metadata, CLIENTS, (metadata::topics), (async metadata::handle);
+    OffsetCommit, CLIENTS, (offsets::commit), (async offset_commit::handle);
+    OffsetFetch, CLIENTS, (offset_fetch::fetch), (async offset_fetch::handle);
+    FindCoordinator, CLIENTS, (offsets::find_coordinator), (async find_coordinator::handle);
+    JoinGroup, CLIENTS, (groups::join), (async join_group::handle);
+    Heartbeat, CLIENTS, (groups::heartbeat), (async heartbeat::handle);
+    LeaveGroup, CLIENTS, (groups::leave), (async leave_group::handle);
+    SyncGroup, CLIENTS, (groups::sync), (async sync_group::handle);
+    ConsumerGroupHeartbeat, CLIENTS, (groups::consumer_heartbeat), (async consumer_group_heartbeat::handle);
+    ConsumerGroupDescribe, CLIENTS, (group_listings::describe_consumers), (async consumer_group_describe::handle);
+    StreamsGroupHeartbeat, CLIENTS, (groups::streams_heartbeat), (async streams_group_heartbeat::handle);
+    StreamsGroupDescribe, CLIENTS, (group_listings::describe_streams), (async streams_group_describe::handle);
+    DescribeGroups, CLIENTS, (group_listings::describe), (async describe_groups::handle);
+    ListGroups, CLIENTS, (group_listings::list), (async list_groups::handle);
+    ApiVersions, CLIENTS | TOOLS | NODES, (anybody), (api_versions);
+    CreateTopics, CLIENTS | TOOLS | NODES | CONTROLLER, (topics::create), (async mutations::create_topics);
+    DeleteTopics, CLIENTS | TOOLS | CONTROLLER, (topics::delete), (async mutations::delete_topics);
+    DeleteRecords, CLIENTS, (partitions::delete_records), (async delete_records::handle);
+    InitProducerId, CLIENTS, (transactions::init_producer_id), (async init_producer_id::handle);
+    AddPartitionsToTxn, CLIENTS, (transactions::add_partitions), (async add_partitions_to_txn::handle);
+    AddOffsetsToTxn, CLIENTS, (transactions::add_offsets), (async add_offsets_to_txn::handle);
+    EndTxn, CLIENTS, (transactions::end), (async end_txn::handle);
+    TxnOffsetCommit, CLIENTS, (offsets::commit_in_transaction), (async txn_offset_commit::handle);
+    OffsetForLeaderEpoch, CLIENTS, (partitions::offset_for_leader_epoch), (async offset_for_leader_epoch::handle);
+    DescribeConfigs, CLIENTS | TOOLS, (configs::describe), (async describe_configs::handle);
+    AlterConfigs, CLIENTS | TOOLS | CONTROLLER, (configs::alter), (async alter_configs::handle);
+    CreatePartitions, CLIENTS | TOOLS | CONTROLLER, (topics::create_partitions), (async mutations::create_partitions);
+    DeleteGroups, CLIENTS, (group_listings::delete), (async delete_groups::handle);
+    IncrementalAlterConfigs, CLIENTS | TOOLS | CONTROLLER, (configs::alter_some), (async incremental_alter_configs::handle);
+    OffsetDelete, CLIENTS, (offsets::delete), (async offset_delete::handle);
+    DescribeClientQuotas, CLIENTS, (cluster DescribeConfigs), (async client_quotas::describe);
+    AlterClientQuotas, CLIENTS | TOOLS | CONTROLLER, (cluster AlterConfigs), (async client_quotas::alter);
+    DescribeCluster, CLIENTS | TOOLS, (metadata::cluster), (async describe_cluster::handle);
+    ListConfigResources, CLIENTS, (cluster DescribeConfigs), (async list_config_resources::handle);
+    ElectLeaders, CLIENTS | TOOLS | CONTROLLER, (replicas::elect_leaders), (async elect_leaders::handle);
+    AlterPartitionReassignments, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async alter_partition_reassignments::handle);
+    ListPartitionReassignments, CLIENTS | TOOLS, (cluster Describe), (async list_partition_reassignments::handle);
+    UnregisterBroker, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async unregister_broker::handle);
+    UpdateFeatures, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async update_features::handle);
+    DescribeQuorum, CLIENTS | TOOLS | CONTROLLER, (cluster Describe), (async describe_quorum::handle);
+    AddRaftVoter, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async raft_voters::add);
+    RemoveRaftVoter, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async raft_voters::remove);
+    DescribeTopicPartitions, CLIENTS, (metadata::topic_partitions), (async describe_topic_partitions::handle);
+    AlterReplicaLogDirs, CLIENTS, (cluster Alter), (async alter_replica_log_dirs::handle);
+    DescribeLogDirs, CLIENTS, (cluster Describe), (async describe_log_dirs::handle);
+    DescribeProducers, CLIENTS, (partitions::describe_producers), (async describe_producers::handle);
+    WriteTxnMarkers, CLIENTS, (transactions::write_markers), (async write_txn_markers::handle);
+    DescribeTransactions, CLIENTS, (transactions::describe), (async describe_transactions::handle);
+    ListTransactions, CLIENTS, (transactions::list), (async list_transactions::handle);
+    DescribeAcls, CLIENTS | TOOLS, (cluster Describe), (async describe_acls::handle);
+    CreateAcls, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async create_acls::handle);
+    DeleteAcls, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async delete_acls::handle);
+    PartitionTraffic, BROKERS, (cluster ClusterAction), (async partition_traffic::handle);
+    QuorumMessage, NODES, (cluster ClusterAction), (async quorum_message::handle);
+    BrokerRegistration, NODES, (cluster ClusterAction), (async broker_registration::handle);
+    BrokerHeartbeat, NODES, (cluster ClusterAction), (async broker_heartbeat::handle);
+    AlterPartition, NODES, (cluster ClusterAction), (async alter_partition::handle);
+    AllocateProducerIds, NODES, (cluster ClusterAction), (async allocate_producer_ids::handle);
+    Envelope, NODES, (cluster ClusterAction), (async envelope::handle);
 };
-
-fn produce(mut call: Call<'_>) -> Result<Reply, CloseReason> {
-    let request = call.decode()?;
-    api::produce::handle(call.broker, call.context(), request)
-}
-
-fn fetch(mut call: Call<'_>) -> Result<Reply, CloseReason> {
-    let request = call.decode()?;
-    api::fetch::handle(call.broker, call.context(), request)
-}
 
 /// KIP-511: a version that we do not know is answered in version 0, with the versions that we do know.
 fn api_versions(mut call: Call<'_>) -> Result<Reply, CloseReason> {

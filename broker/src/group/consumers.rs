@@ -2,10 +2,11 @@
 
 use groups::ConsumerHeartbeat;
 use groups::consumer::unserved_consumer;
-use groups::coordinator::Answer;
+use groups::coordinator::{Answer, Output};
 use protocol::messages::ConsumerGroupHeartbeatResponse;
 use protocol::messages::consumer_group_describe_response::DescribedGroup;
 use protocol::{ErrorCode, Str};
+use tokio::sync::oneshot;
 
 use super::coordinator::GroupCoordinator;
 use crate::config::list_items;
@@ -26,10 +27,12 @@ impl GroupCoordinator {
         is_enabled && self.inner.image().feature_level(feature) > 0
     }
 
-    /// A member joins, leaves, or says that it lives. Answered when what it changes is committed.
+    /// A member joins, leaves, or says that it lives. Answered when what it changes is committed. Where it has the group's
+    /// expressions matched anew, they match only topics that are visible to it, as in Kafka.
     pub(crate) async fn consumer_heartbeat(
         &self,
         beat: ConsumerHeartbeat,
+        is_visible: impl Fn(&str) -> bool + Clone + Send + 'static,
     ) -> ConsumerGroupHeartbeatResponse {
         let request = &beat.request;
         let expression = request.subscribed_topic_regex.as_ref().filter(|text| !text.is_empty());
@@ -41,12 +44,23 @@ impl GroupCoordinator {
                 ..unserved_consumer(ErrorCode::INVALID_REGULAR_EXPRESSION)
             };
         }
-        let asked =
-            self.ask(&request.group_id, |of, who, now| of.consumer_heartbeat(&beat, who, now));
-        match asked.await {
+        let (inner, (who, answer)) = (&self.inner, oneshot::channel());
+        let asked = inner.with_coordinator(&request.group_id, |slot, coordinator| {
+            let outputs = coordinator.consumer_heartbeat(&beat, who, inner.now());
+            for output in &outputs {
+                if let Output::Match(id, expressions) = output {
+                    inner.find_matches(slot, id.clone(), expressions.clone(), is_visible.clone());
+                }
+            }
+            inner.carry_out(slot, coordinator, outputs);
+        });
+        if let Err(error) = asked {
+            return unserved_consumer(error);
+        }
+        match answer.await {
             Ok(Answer::Heartbeat(response)) => response,
             Ok(_) => unserved_consumer(ErrorCode::UNKNOWN_SERVER_ERROR),
-            Err(error) => unserved_consumer(error),
+            Err(_) => unserved_consumer(ErrorCode::NOT_COORDINATOR),
         }
     }
 

@@ -211,9 +211,8 @@ impl Inner {
                 // A client that has gone does not want its answer.
                 Output::Answer(who, answer) => drop(who.send(answer)),
                 Output::WakeAt(group_id, at_ms) => self.timer.add(slot, group_id, at_ms),
-                Output::Match(group_id, expressions) => {
-                    self.find_matches(slot, group_id, expressions);
-                }
+                // Only a heartbeat asks for it, and has begun it: the answer depends on what its member may see.
+                Output::Match(..) => {}
             }
         }
         refused

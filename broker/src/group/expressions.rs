@@ -93,14 +93,23 @@ fn topics(image: &MetadataImage, text: &str) -> BTreeSet<Str> {
 
 impl Inner {
     /// Finds out which topics the expressions of a group match, and reports that to its coordinator.
-    pub(super) fn find_matches(self: &Arc<Self>, slot: &Arc<Slot>, id: Str, expressions: Vec<Str>) {
+    pub(super) fn find_matches(
+        self: &Arc<Self>,
+        slot: &Arc<Slot>,
+        id: Str,
+        expressions: Vec<Str>,
+        is_visible: impl Fn(&str) -> bool + Clone + Send + 'static,
+    ) {
         let (inner, slot) = (Arc::clone(self), Arc::clone(slot));
         self.spawn(async move {
             let known = inner.known.topics();
             let mut found = Vec::with_capacity(expressions.len());
             for expression in expressions {
                 let image = Arc::clone(&known.image);
-                let looked = inner.expressions.with(&expression, move |text| topics(&image, text));
+                let is_visible = is_visible.clone();
+                let looked = inner.expressions.with(&expression, move |text| {
+                    topics(&image, text).into_iter().filter(|name| is_visible(name)).collect()
+                });
                 let Some(topics) = looked.await else {
                     // Without an answer the coordinator asks again.
                     found.clear();

@@ -21,6 +21,7 @@ use tokio_util::task::TaskTracker;
 pub use error::StartError;
 
 use crate::admin::{self, Readiness};
+use crate::authorization;
 use crate::broker_config::BrokerConfig;
 use crate::cluster::founding::Beginning;
 use crate::cluster::isr::IsrToController;
@@ -181,6 +182,7 @@ async fn serve_when_ready(
         () = broker.lifecycle.serving() => {}
         () = shutdown.cancelled() => return,
     }
+    shutdown.run_until_cancelled(authorization::catch_up(&broker)).await;
     if !broker.roles.broker {
         // It has no logs and no groups; it is there when it knows who leads the quorum.
         shutdown.run_until_cancelled(broker.quorum.wait_for_leader()).await;

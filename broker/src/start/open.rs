@@ -18,6 +18,7 @@ use super::error::FoundingError;
 use super::folder::{reserve, take_folder};
 use super::settings::{controller_settings, millis, peer_settings, quorum_timing};
 use crate::api::fetch::Sessions;
+use crate::authorization::Authorization;
 use crate::broker_config::BrokerConfig;
 use crate::broker_epoch::BrokerEpoch;
 use crate::clock::{Clock, SystemClock};
@@ -137,6 +138,7 @@ impl Parts {
                 self.background.clone(),
             ),
             controller: ControllerHandle::new(quorum.clone(), Arc::clone(&image)),
+            authorization: Authorization::of(&self.configs),
             producer_ids: ProducerIds::default(),
             groups,
             usage: Usage::new(&self.configs),

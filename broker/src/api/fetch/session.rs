@@ -74,7 +74,14 @@ pub(super) fn handle(
         }
     };
     let full = request.session_epoch == FIRST_EPOCH;
-    let fetch = Fetch { broker: Arc::clone(broker), ctx, request, reader, noted: Vec::new() };
+    let fetch = Fetch {
+        broker: Arc::clone(broker),
+        ctx,
+        request,
+        reader,
+        noted: Vec::new(),
+        refused: Vec::new(),
+    };
     let (refused, list) = (Vec::new(), Mutex::default());
     let mut fetch = SessionFetch { fetch, session, full, refused, list };
     fetch.note();

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use protocol::messages::ProduceRequest;
+use protocol::messages::produce_response::TopicProduceResponse;
 use protocol::records::BatchHeader;
 use protocol::{ErrorCode, Str};
 
@@ -36,15 +37,16 @@ pub(super) fn handle(
     broker: &Arc<Broker>,
     ctx: RequestContext,
     request: ProduceRequest,
+    refused: Vec<TopicProduceResponse>,
 ) -> Result<Reply, CloseReason> {
     let (shown, first) = begin(broker, &ctx, &request);
     let Some(producer) = first.producer else {
-        return append(broker, ctx, &request, &shown);
+        return append(broker, ctx, &request, refused, &shown);
     };
     let broker = Arc::clone(broker);
     Ok(Reply::Exclusive(Box::pin(async move {
         let shown = verified(&broker, &ctx, &request, producer).await;
-        match append(&broker, ctx, &request, &shown)? {
+        match append(&broker, ctx, &request, refused, &shown)? {
             Reply::Now(segments) => Ok(segments),
             Reply::Nothing => Ok(Vec::new()),
             Reply::Later(reply) | Reply::Exclusive(reply) => reply.await,

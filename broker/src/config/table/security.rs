@@ -7,6 +7,15 @@ use crate::config::def::Valid::{Any, AtLeast, OneOf, OneOfAnyCase, Range};
 
 #[rustfmt::skip]
 pub(super) const CONFIGS: &[ConfigDef] = &[
+    // Kafka's authorizer reads it; Kafka's table of configs does not have it.
+    ConfigDef {
+        name: "allow.everyone.if.no.acl.found",
+        kind: Boolean,
+        default: Some("false"),
+        valid: Any,
+        update: ReadOnly,
+        doc: "Whether everybody may do everything with a resource that no ACL is about. If false, only super users may.",
+    },
     ConfigDef {
         name: "authorizer.class.name",
         kind: Text,
@@ -662,5 +671,14 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         valid: Any,
         update: PerBroker,
         doc: "The file format of the trust store file. The values currently supported by the default `ssl.engine.factory.class` are [JKS, PKCS12, PEM].",
+    },
+    // Kafka's authorizer reads it; Kafka's table of configs does not have it.
+    ConfigDef {
+        name: "super.users",
+        kind: Text,
+        default: Some(""),
+        valid: Any,
+        update: ReadOnly,
+        doc: "The principals that may do everything, whatever the ACLs say, with semicolons between them: `User:admin;User:broker`. The principals of all brokers and controllers must be among them.",
     },
 ];

@@ -1,0 +1,67 @@
+//! What the three APIs of ACLs have in common.
+
+use protocol::messages::delete_acls_request::DeleteAclsFilter;
+use protocol::{ApiKey, ErrorCode, Str};
+use quorum::controller::AclError;
+use security::acl::{ANY, Acl, AclFilter, Operation, PatternFilter, Permission, ResourceType};
+
+use crate::authorization::Access;
+use crate::context::{Broker, RequestContext};
+
+/// An error code and its message.
+pub(super) type Refusal = (i16, Option<Str>);
+
+pub(super) const NO_AUTHORIZER: Refusal = (
+    ErrorCode::SECURITY_DISABLED.0,
+    Some(Str::from_static("No Authorizer is configured: set authorizer.class.name.")),
+);
+
+pub(super) fn invalid(why: String) -> Refusal {
+    (ErrorCode::INVALID_REQUEST.0, Some(why.into()))
+}
+
+pub(super) fn refused(error: AclError) -> Refusal {
+    (error.code().0, Some(error.to_string().into()))
+}
+
+/// A part of an ACL by its number.
+pub(super) fn part<T>(what: &str, code: i8, of: fn(i8) -> Option<T>) -> Result<T, Refusal> {
+    of(code).ok_or_else(|| invalid(format!("{code} is not the number of an ACL's {what}")))
+}
+
+pub(super) fn parse_filter(wire: &DeleteAclsFilter) -> Result<AclFilter, Refusal> {
+    fn or_any<T>(what: &str, code: i8, of: fn(i8) -> Option<T>) -> Result<Option<T>, Refusal> {
+        (code != ANY).then(|| part(what, code, of)).transpose()
+    }
+    let mut filter = AclFilter::any();
+    filter.resource_type = or_any("resource type", wire.resource_type_filter, ResourceType::of)?;
+    filter.resource_name = wire.resource_name_filter.clone().map(String::from);
+    filter.pattern = part("pattern type", wire.pattern_type_filter, PatternFilter::of)?;
+    filter.principal = wire.principal_filter.clone().map(String::from);
+    filter.host = wire.host_filter.clone().map(String::from);
+    filter.operation = or_any("operation", wire.operation, Operation::of)?;
+    filter.permission = or_any("permission", wire.permission_type, Permission::of)?;
+    Ok(filter)
+}
+
+/// Writes ACLs that a client has created or deleted to the audit log.
+pub(super) fn log_changes<'a>(
+    broker: &Broker,
+    ctx: &RequestContext,
+    api: ApiKey,
+    acls: impl Iterator<Item = &'a Acl>,
+) {
+    let Some(access) = Access::of(broker, ctx, api) else { return };
+    for acl in acls {
+        access.log_change(format_args!(
+            "Acl:{:?} {} from {} to {:?} {:?}:{:?}:{}",
+            acl.permission,
+            acl.principal,
+            acl.host,
+            acl.operation,
+            acl.resource_type,
+            acl.pattern_type,
+            acl.resource_name
+        ));
+    }
+}

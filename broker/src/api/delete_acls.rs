@@ -1,0 +1,53 @@
+//! DeleteAcls.
+
+use std::sync::Arc;
+
+use protocol::messages::delete_acls_response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl};
+use protocol::messages::{DeleteAclsRequest, DeleteAclsResponse};
+use protocol::{ApiKey, Str};
+use quorum::controller::DeleteAcls;
+use security::acl::Acl;
+
+use super::acls::{NO_AUTHORIZER, log_changes, parse_filter, refused};
+use super::refusal;
+use crate::context::{Broker, RequestContext};
+
+pub(crate) async fn handle(
+    broker: &Arc<Broker>,
+    ctx: &RequestContext,
+    request: DeleteAclsRequest,
+    _version: i16,
+) -> DeleteAclsResponse {
+    let parse = |filter| {
+        if broker.authorization.is_on() { parse_filter(filter) } else { Err(NO_AUTHORIZER) }
+    };
+    let filters: Vec<_> = request.filters.iter().map(parse).collect();
+    let answer =
+        broker.controller.submit(DeleteAcls(filters.iter().flatten().cloned().collect())).await;
+    let answer = answer.map_err(|error| refusal(&error)).and_then(|answer| answer.map_err(refused));
+    log_changes(broker, ctx, ApiKey::DeleteAcls, answer.iter().flatten().flatten());
+    // One list for each valid filter, in their order.
+    let mut deleted = answer.map(Vec::into_iter);
+    let results = filters.into_iter().map(|filter| {
+        let acls =
+            filter.and_then(|_| deleted.as_mut().map(Iterator::next).map_err(|why| why.clone()));
+        let matching_acls = acls.iter().flatten().flatten().map(matching).collect();
+        let (error_code, error_message) = acls.err().unwrap_or_default();
+        DeleteAclsFilterResult { error_code, error_message, matching_acls }
+    });
+    DeleteAclsResponse { filter_results: results.collect(), ..Default::default() }
+}
+
+fn matching(acl: &Acl) -> DeleteAclsMatchingAcl {
+    DeleteAclsMatchingAcl {
+        error_code: 0,
+        error_message: None,
+        resource_type: acl.resource_type.code(),
+        resource_name: Str::copy(&acl.resource_name),
+        pattern_type: acl.pattern_type.code(),
+        principal: Str::copy(acl.principal.as_str()),
+        host: Str::copy(&acl.host),
+        operation: acl.operation.code(),
+        permission_type: acl.permission.code(),
+    }
+}

@@ -1,0 +1,132 @@
+//! [`Access`]: what the client of one request may do.
+
+use std::fmt::Display;
+use std::sync::Arc;
+
+use protocol::{ApiKey, ErrorCode, Str};
+use quorum::MetadataImage;
+use security::acl::Operation::{
+    Alter, AlterConfigs, ClusterAction, Create, Delete, Describe, DescribeConfigs, IdempotentWrite,
+    Read, Write,
+};
+use security::acl::{Authorizer, CLUSTER, Operation, ResourceType};
+
+use super::audit;
+use crate::context::{Broker, RequestContext};
+use crate::session::Identity;
+
+/// One request before an authorizer. All its decisions are made by one image.
+pub(crate) struct Access<'a> {
+    pub(super) broker: &'a Broker,
+    pub(super) image: Arc<MetadataImage>,
+    pub(super) version: i16,
+    api: ApiKey,
+    identity: &'a Identity,
+    authorizer: &'a Authorizer,
+    can_decide: bool,
+}
+
+impl<'a> Access<'a> {
+    /// `None` where the request needs no right: there is no authorizer, or it is this node's own.
+    pub(crate) fn of(broker: &'a Broker, ctx: &'a RequestContext, api: ApiKey) -> Option<Self> {
+        let identity = &*ctx.identity;
+        let authorizer = broker.authorization.authorizer_for(identity)?;
+        // Asked before the image is taken, which is then at least as new.
+        let can_decide = broker.authorization.can_decide(identity);
+        let (image, version) = (broker.image(), ctx.api_version);
+        Some(Self { broker, image, version, api, identity, authorizer, can_decide })
+    }
+
+    /// For what is left out of a listing, and for one of several rights that would do: a denial is not logged.
+    pub(crate) fn allows(&self, operation: Operation, of: ResourceType, name: &str) -> bool {
+        let (acls, Identity { principal, peer, .. }) = (self.image.acls().index(), self.identity);
+        self.can_decide && self.authorizer.allows(acls, principal, peer.ip(), operation, of, name)
+    }
+
+    pub(super) fn allows_on_cluster(&self, operation: Operation) -> bool {
+        self.allows(operation, ResourceType::Cluster, CLUSTER)
+    }
+
+    pub(super) fn allows_on_any(&self, operation: Operation, of: ResourceType) -> bool {
+        let (acls, Identity { principal, peer, .. }) = (self.image.acls().index(), self.identity);
+        self.can_decide && self.authorizer.allows_on_any(acls, principal, peer.ip(), operation, of)
+    }
+
+    /// For what the client has asked for: a denial is logged and counted, and is Kafka's error for this type of resource.
+    pub(crate) fn require(
+        &self,
+        operation: Operation,
+        of: ResourceType,
+        name: &str,
+    ) -> Result<(), ErrorCode> {
+        if self.allows(operation, of, name) {
+            return Ok(());
+        }
+        self.broker.metrics.denial(self.api);
+        let denials = &self.broker.authorization.denials;
+        if let Some(left_out) = denials.admit(self.broker.clock.monotonic_ms()) {
+            audit::denied(self.identity, self.api, operation, (of, name), left_out);
+        }
+        Err(match of {
+            ResourceType::Topic => ErrorCode::TOPIC_AUTHORIZATION_FAILED,
+            ResourceType::Group => ErrorCode::GROUP_AUTHORIZATION_FAILED,
+            ResourceType::TransactionalId => ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+            ResourceType::DelegationToken | ResourceType::User => {
+                ErrorCode::DELEGATION_TOKEN_AUTHORIZATION_FAILED
+            }
+            _ => ErrorCode::CLUSTER_AUTHORIZATION_FAILED,
+        })
+    }
+
+    pub(super) fn require_on_cluster(&self, operation: Operation) -> Result<(), ErrorCode> {
+        self.require(operation, ResourceType::Cluster, CLUSTER)
+    }
+
+    /// As [`Self::require`], for a change: it is logged when it is allowed, too.
+    pub(super) fn require_for_change(
+        &self,
+        operation: Operation,
+        of: ResourceType,
+        name: &str,
+    ) -> Result<(), ErrorCode> {
+        self.require(operation, of, name)
+            .inspect(|()| self.log_change(format_args!("{of:?}:{name}")))
+    }
+
+    /// The right to create a topic, which that to create on the cluster includes.
+    pub(crate) fn require_to_create(&self, topic: &str) -> Result<(), ErrorCode> {
+        if self.allows_on_cluster(Create) {
+            return Ok(());
+        }
+        self.require(Create, ResourceType::Topic, topic)
+    }
+
+    /// Whether the client has come to a broker, and not to a controller.
+    pub(super) fn is_at_broker(&self) -> bool {
+        self.broker.roles.broker
+    }
+
+    /// Logs that the client was allowed to change a resource.
+    pub(crate) fn log_change(&self, resource: impl Display) {
+        audit::allowed(self.identity, self.api, resource);
+    }
+
+    /// Logs that the client was allowed to create or change topics.
+    pub(crate) fn log_topics<'n>(&self, names: impl IntoIterator<Item = &'n Str>) {
+        for name in names {
+            self.log_change(format_args!("Topic:{name}"));
+        }
+    }
+
+    /// All that the client may do with a resource, each operation as the bit of its number (KIP-430).
+    pub(super) fn operations(&self, of: ResourceType, name: &str) -> i32 {
+        let own: &[Operation] = match of {
+            ResourceType::Topic => &[Read, Write, Create, Delete, Alter],
+            ResourceType::Group => &[Read, Delete],
+            ResourceType::Cluster => &[Create, Alter, ClusterAction, IdempotentWrite],
+            _ => return 0,
+        };
+        let all = own.iter().chain(&[Describe, DescribeConfigs, AlterConfigs]);
+        all.filter(|one| self.allows(**one, of, name)).fold(0, |bits, one| bits | (1 << one.code()))
+    }
+}

@@ -1,0 +1,86 @@
+//! The log target `audit`: who was denied what, and who was allowed to change what.
+
+use std::fmt::Display;
+
+use parking_lot::Mutex;
+use protocol::ApiKey;
+use security::acl::{Operation, ResourceType};
+
+use crate::session::Identity;
+
+/// So many denials are logged in a second. Clients that try again and again must not fill a disk.
+const DENIALS_PER_SECOND: u32 = 20;
+/// So many characters of a client's text are logged.
+const MAX_CHARACTERS: usize = 2_048;
+
+/// Limits how many denials are logged.
+#[derive(Debug, Default)]
+pub(super) struct Denials(Mutex<Window>);
+
+#[derive(Debug, Default)]
+struct Window {
+    second: u64,
+    logged: u32,
+    left_out: u64,
+}
+
+impl Denials {
+    /// Whether a denial is logged; if so, how many were left out since the last one that was.
+    pub(super) fn admit(&self, now_ms: u64) -> Option<u64> {
+        let mut window = self.0.lock();
+        if now_ms / 1_000 > window.second {
+            (window.second, window.logged) = (now_ms / 1_000, 0);
+        }
+        if window.logged == DENIALS_PER_SECOND {
+            window.left_out += 1;
+            return None;
+        }
+        window.logged += 1;
+        Some(std::mem::take(&mut window.left_out))
+    }
+}
+
+pub(super) fn denied(
+    identity: &Identity,
+    api: ApiKey,
+    operation: Operation,
+    (of, name): (ResourceType, &str),
+    left_out: u64,
+) {
+    tracing::info!(
+        target: "audit", principal = %escaped(&identity.principal), address = %identity.peer.ip(), api = api.name(),
+        ?operation, resource = %escaped(format_args!("{of:?}:{name}")), left_out = Some(left_out).filter(|count| *count > 0),
+        "denied"
+    );
+}
+
+pub(super) fn allowed(identity: &Identity, api: ApiKey, resource: impl Display) {
+    tracing::info!(
+        target: "audit", principal = %escaped(&identity.principal), address = %identity.peer.ip(), api = api.name(),
+        resource = %escaped(&resource), "allowed"
+    );
+}
+
+/// In quotes and on one line, so that no name can pass for another field or another entry.
+fn escaped(text: impl Display) -> String {
+    let shortened: String = text.to_string().chars().take(MAX_CHARACTERS).collect();
+    format!("{shortened:?}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn denials_beyond_the_rate_are_counted_in_the_next_entry() {
+        let denials = Denials::default();
+        assert_eq!((0..25).filter_map(|ms| denials.admit(ms)).count(), 20);
+        assert_eq!((denials.admit(1_000), denials.admit(1_001)), (Some(5), Some(0)));
+    }
+
+    #[test]
+    fn a_name_stays_within_its_field() {
+        assert_eq!(escaped("a\" api=b\n\u{1b}"), r#""a\" api=b\n\u{1b}""#);
+        assert_eq!(escaped("a".repeat(5_000)).len(), MAX_CHARACTERS + 2);
+    }
+}

@@ -1,0 +1,82 @@
+//! A node starts with the metadata that it had when it stopped. It decides by ACLs only once it has those of the cluster.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use protocol::messages::DescribeQuorumRequest;
+use protocol::messages::describe_quorum_request::{PartitionData, TopicData};
+use tokio::sync::Notify;
+
+use super::Authorization;
+use crate::api::describe_quorum::METADATA_TOPIC;
+use crate::cluster::to_controller;
+use crate::connection::CloseReason;
+use crate::context::Broker;
+use crate::session::Identity;
+
+/// So long a request waits for the ACLs.
+const LONGEST_WAIT: Duration = Duration::from_secs(30);
+/// So long the active controller is asked, and its metadata waited for, before it is asked anew.
+const ATTEMPT: Duration = Duration::from_secs(5);
+const BACKOFF: Duration = Duration::from_millis(100);
+
+/// Set once, when the image has all that was committed before this node started.
+#[derive(Debug, Default)]
+pub(super) struct CaughtUp {
+    is_set: AtomicBool,
+    was_set: Notify,
+}
+
+impl CaughtUp {
+    pub(super) fn is_set(&self) -> bool {
+        self.is_set.load(Ordering::Acquire)
+    }
+
+    fn set(&self) {
+        self.is_set.store(true, Ordering::Release);
+        self.was_set.notify_waiters();
+    }
+}
+
+impl Authorization {
+    /// Waits until [`Self::can_decide`]. A client that has waited in vain is not denied: it loses its connection, and tries again.
+    pub(crate) async fn wait_to_decide(&self, identity: &Identity) -> Result<(), CloseReason> {
+        if self.can_decide(identity) {
+            return Ok(());
+        }
+        let was_set = self.caught_up.was_set.notified();
+        if self.caught_up.is_set() || tokio::time::timeout(LONGEST_WAIT, was_set).await.is_ok() {
+            return Ok(());
+        }
+        let principal = identity.principal.as_str();
+        tracing::warn!(
+            ?principal,
+            "this node does not know the ACLs yet: if the principal is that of a node, add it to super.users"
+        );
+        Err(CloseReason::AclsNotKnown)
+    }
+}
+
+/// Called when a node has begun to serve. A broker has its own registration by then, and so all that came before it.
+pub(crate) async fn catch_up(broker: &Arc<Broker>) {
+    if !broker.authorization.is_on() || !broker.lifecycle.is_serving() {
+        return;
+    }
+    while !broker.roles.broker && reach_active_controller(broker).await.is_none() {
+        tokio::time::sleep(BACKOFF).await;
+    }
+    broker.authorization.caught_up.set();
+}
+
+/// Waits for the end of the active controller's log. Its high watermark would not do: a new leader's may be behind.
+async fn reach_active_controller(broker: &Arc<Broker>) -> Option<()> {
+    let topic =
+        TopicData { topic_name: METADATA_TOPIC.into(), partitions: vec![PartitionData::default()] };
+    let request = DescribeQuorumRequest { topics: vec![topic] };
+    let answer = to_controller::call(broker, &request, ATTEMPT).await.ok()?;
+    let quorum = answer.topics.first()?.partitions.first()?;
+    let leader = quorum.current_voters.iter().find(|voter| voter.replica_id == quorum.leader_id)?;
+    let end = u64::try_from(leader.log_end_offset).ok()?;
+    tokio::time::timeout(ATTEMPT, broker.image.wait_for(|image| image.offset() >= end)).await.ok()
+}

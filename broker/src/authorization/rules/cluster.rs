@@ -1,0 +1,68 @@
+//! How requests about the cluster as a whole are refused.
+
+use protocol::ErrorCode;
+use protocol::messages::create_acls_response::AclCreationResult;
+use protocol::messages::delete_acls_response::DeleteAclsFilterResult;
+use protocol::messages::*;
+
+use super::{ClusterRequest, message};
+
+/// Requests whose response has one error code, and with `message` a text for it.
+macro_rules! refused_by_code {
+    ($($request:ident -> $response:ident $(with $message:ident)?;)*) => {$(
+        impl ClusterRequest for $request {
+            fn refusal(&self, error: ErrorCode) -> $response {
+                let mut response = $response::default();
+                response.error_code = error.0;
+                $(response.error_message = $message(error);)?
+                response
+            }
+        }
+    )*};
+}
+
+refused_by_code! {
+    AddRaftVoterRequest -> AddRaftVoterResponse with message;
+    AllocateProducerIdsRequest -> AllocateProducerIdsResponse;
+    AlterPartitionRequest -> AlterPartitionResponse;
+    BrokerHeartbeatRequest -> BrokerHeartbeatResponse;
+    BrokerRegistrationRequest -> BrokerRegistrationResponse;
+    DescribeAclsRequest -> DescribeAclsResponse with message;
+    DescribeLogDirsRequest -> DescribeLogDirsResponse;
+    DescribeQuorumRequest -> DescribeQuorumResponse with message;
+    EnvelopeRequest -> EnvelopeResponse;
+    ListConfigResourcesRequest -> ListConfigResourcesResponse;
+    PartitionTrafficRequest -> PartitionTrafficResponse;
+    QuorumMessageRequest -> QuorumMessageResponse;
+    RemoveRaftVoterRequest -> RemoveRaftVoterResponse with message;
+    UnregisterBrokerRequest -> UnregisterBrokerResponse with message;
+    UpdateFeaturesRequest -> UpdateFeaturesResponse with message;
+}
+
+impl ClusterRequest for CreateAclsRequest {
+    fn refusal(&self, error: ErrorCode) -> CreateAclsResponse {
+        let result = AclCreationResult { error_code: error.0, error_message: message(error) };
+        CreateAclsResponse { results: vec![result; self.creations.len()], ..Default::default() }
+    }
+
+    /// The handler logs each ACL that it has created.
+    fn changes(&self) -> Vec<String> {
+        Vec::new()
+    }
+}
+
+impl ClusterRequest for DeleteAclsRequest {
+    fn refusal(&self, error: ErrorCode) -> DeleteAclsResponse {
+        let (error_code, error_message) = (error.0, message(error));
+        let result = DeleteAclsFilterResult { error_code, error_message, ..Default::default() };
+        DeleteAclsResponse {
+            filter_results: vec![result; self.filters.len()],
+            ..Default::default()
+        }
+    }
+
+    /// The handler logs each ACL that it has deleted.
+    fn changes(&self) -> Vec<String> {
+        Vec::new()
+    }
+}

@@ -1,0 +1,117 @@
+//! Requests that list, describe and delete groups.
+
+use protocol::messages::delete_groups_response::DeletableGroupResult;
+use protocol::messages::*;
+use protocol::{ErrorCode, Str};
+use security::acl::Operation::{Delete, Describe};
+use security::acl::ResourceType::{Group, Topic};
+
+use super::groups::if_served;
+use crate::authorization::{Access, Verdict};
+
+/// Why a group is not described to a client that may describe the group itself.
+const HAS_HIDDEN_TOPICS: &str = "The group uses topics that the client may not describe.";
+
+pub(crate) fn list(access: &Access<'_>, _: &mut ListGroupsRequest) -> Verdict<ListGroupsResponse> {
+    if access.allows_on_cluster(Describe) {
+        return Verdict::Serve;
+    }
+    Verdict::amend(|access, response: &mut ListGroupsResponse| {
+        response.groups.retain(|group| access.allows(Describe, Group, &group.group_id));
+    })
+}
+
+pub(crate) fn describe(
+    access: &Access<'_>,
+    request: &mut DescribeGroupsRequest,
+) -> Verdict<DescribeGroupsResponse> {
+    use describe_groups_response::DescribedGroup;
+    let with_operations = request.include_authorized_operations;
+    let verdict = Verdict::each(
+        &mut request.groups,
+        |response: &mut DescribeGroupsResponse| &mut response.groups,
+        |id| {
+            let error_code = access.require(Describe, Group, id).err()?.0;
+            Some(DescribedGroup { group_id: id.clone(), error_code, ..Default::default() })
+        },
+    );
+    verdict.filtered(move |access, response| {
+        for group in response.groups.iter_mut().filter(|of| with_operations && of.error_code == 0) {
+            group.authorized_operations = access.operations(Group, &group.group_id);
+        }
+    })
+}
+
+/// The rule for groups of a protocol that shows their topics.
+macro_rules! describe_with_topics {
+    ($rule:ident, $request:ident -> $response:ident, $results:ident, $serves:ident, $topics:ident) => {
+        pub(crate) fn $rule(access: &Access<'_>, request: &mut $request) -> Verdict<$response> {
+            let with_operations = request.include_authorized_operations;
+            let refused = |id: &Str, error: ErrorCode| $results::DescribedGroup {
+                group_id: id.clone(),
+                error_code: error.0,
+                ..Default::default()
+            };
+            let verdict = Verdict::each(
+                &mut request.group_ids,
+                |of: &mut $response| &mut of.groups,
+                |id| {
+                    let error = access.require(Describe, Group, id).err()?;
+                    Some(refused(id, if_served(access.broker.groups.$serves(), error)))
+                },
+            );
+            verdict.filtered(move |access, response| {
+                for group in response.groups.iter_mut().filter(|group| group.error_code == 0) {
+                    let right =
+                        $topics(group).try_for_each(|name| access.require(Describe, Topic, name));
+                    if let Err(error) = right {
+                        *group = refused(&group.group_id, error);
+                        group.error_message = Some(HAS_HIDDEN_TOPICS.into());
+                    } else if with_operations {
+                        group.authorized_operations = access.operations(Group, &group.group_id);
+                    }
+                }
+            })
+        }
+    };
+}
+
+describe_with_topics!(
+    describe_consumers, ConsumerGroupDescribeRequest -> ConsumerGroupDescribeResponse, consumer_group_describe_response,
+    serves_consumer_groups, assigned_topics
+);
+describe_with_topics!(
+    describe_streams, StreamsGroupDescribeRequest -> StreamsGroupDescribeResponse, streams_group_describe_response,
+    serves_streams_groups, topics_of_topology
+);
+
+fn assigned_topics(
+    group: &consumer_group_describe_response::DescribedGroup,
+) -> impl Iterator<Item = &Str> {
+    let assignments = group.members.iter().flat_map(|of| [&of.assignment, &of.target_assignment]);
+    assignments.flat_map(|of| &of.topic_partitions).map(|topic| &topic.topic_name)
+}
+
+fn topics_of_topology(
+    group: &streams_group_describe_response::DescribedGroup,
+) -> impl Iterator<Item = &Str> {
+    group.topology.iter().flat_map(|of| of.subtopologies.iter().flatten()).flat_map(|of| {
+        let internal = of.repartition_source_topics.iter().chain(&of.state_changelog_topics);
+        let named = of.source_topics.iter().chain(&of.repartition_sink_topics);
+        named.chain(internal.map(|topic| &topic.name))
+    })
+}
+
+pub(crate) fn delete(
+    access: &Access<'_>,
+    request: &mut DeleteGroupsRequest,
+) -> Verdict<DeleteGroupsResponse> {
+    Verdict::each(
+        &mut request.groups_names,
+        |response: &mut DeleteGroupsResponse| &mut response.results,
+        |id| {
+            let error_code = access.require_for_change(Delete, Group, id).err()?.0;
+            Some(DeletableGroupResult { group_id: id.clone(), error_code })
+        },
+    )
+}

@@ -1,0 +1,52 @@
+//! How requests about quotas are refused.
+
+use protocol::ErrorCode;
+use protocol::messages::alter_client_quotas_response::{EntityData, EntryData};
+use protocol::messages::{
+    AlterClientQuotasRequest, AlterClientQuotasResponse, DescribeClientQuotasRequest,
+    DescribeClientQuotasResponse,
+};
+
+use super::{ClusterRequest, message};
+
+impl ClusterRequest for DescribeClientQuotasRequest {
+    fn refusal(&self, error: ErrorCode) -> DescribeClientQuotasResponse {
+        DescribeClientQuotasResponse {
+            error_code: error.0,
+            error_message: message(error),
+            entries: None,
+            ..Default::default()
+        }
+    }
+}
+
+impl ClusterRequest for AlterClientQuotasRequest {
+    fn refusal(&self, error: ErrorCode) -> AlterClientQuotasResponse {
+        let entries = self.entries.iter().map(|entry| {
+            let entity = entry.entity.iter().map(|part| EntityData {
+                entity_type: part.entity_type.clone(),
+                entity_name: part.entity_name.clone(),
+            });
+            EntryData {
+                error_code: error.0,
+                error_message: message(error),
+                entity: entity.collect(),
+            }
+        });
+        AlterClientQuotasResponse { entries: entries.collect(), ..Default::default() }
+    }
+
+    fn changes(&self) -> Vec<String> {
+        let entities = self.entries.iter().filter(|_| !self.validate_only).map(|entry| {
+            let parts = entry.entity.iter().map(|part| {
+                format!(
+                    "{}={}",
+                    part.entity_type,
+                    part.entity_name.as_deref().unwrap_or("<default>")
+                )
+            });
+            format!("Quota:{}", parts.collect::<Vec<_>>().join(","))
+        });
+        entities.collect()
+    }
+}

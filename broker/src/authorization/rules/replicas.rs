@@ -1,0 +1,101 @@
+//! How requests that move replicas and leaderships are refused: each of their partitions.
+
+use protocol::ErrorCode;
+use protocol::messages::alter_partition_reassignments_response::{
+    ReassignablePartitionResponse, ReassignableTopicResponse,
+};
+use protocol::messages::alter_replica_log_dirs_response::{
+    AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult,
+};
+use protocol::messages::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
+use protocol::messages::list_partition_reassignments_response::{
+    OngoingPartitionReassignment, OngoingTopicReassignment,
+};
+use protocol::messages::*;
+use security::acl::CLUSTER;
+use security::acl::Operation::Alter;
+use security::acl::ResourceType::Cluster;
+
+use super::{ClusterRequest, message};
+use crate::authorization::{Access, Verdict};
+
+pub(crate) fn elect_leaders(
+    access: &Access<'_>,
+    request: &mut ElectLeadersRequest,
+) -> Verdict<ElectLeadersResponse> {
+    Verdict::whole(access.require_for_change(Alter, Cluster, CLUSTER), |error_code| {
+        let partition = |&partition_id| PartitionResult {
+            partition_id,
+            error_code,
+            error_message: message(ErrorCode(error_code)),
+        };
+        let topics = request.topic_partitions.iter().flatten().map(|topic| ReplicaElectionResult {
+            topic: topic.topic.clone(),
+            partition_result: topic.partitions.iter().map(partition).collect(),
+        });
+        ElectLeadersResponse {
+            // Version 0 has no error of the whole response.
+            error_code: if access.version > 0 { error_code } else { 0 },
+            replica_election_results: topics.collect(),
+            ..Default::default()
+        }
+    })
+}
+
+impl ClusterRequest for AlterPartitionReassignmentsRequest {
+    fn refusal(&self, error: ErrorCode) -> AlterPartitionReassignmentsResponse {
+        let topics = self.topics.iter().map(|topic| {
+            let partitions =
+                topic.partitions.iter().map(|partition| ReassignablePartitionResponse {
+                    partition_index: partition.partition_index,
+                    error_code: error.0,
+                    error_message: message(error),
+                });
+            ReassignableTopicResponse { name: topic.name.clone(), partitions: partitions.collect() }
+        });
+        AlterPartitionReassignmentsResponse {
+            error_code: error.0,
+            error_message: message(error),
+            responses: topics.collect(),
+            ..Default::default()
+        }
+    }
+
+    fn changes(&self) -> Vec<String> {
+        self.topics.iter().map(|topic| format!("Topic:{}", topic.name)).collect()
+    }
+}
+
+impl ClusterRequest for ListPartitionReassignmentsRequest {
+    fn refusal(&self, error: ErrorCode) -> ListPartitionReassignmentsResponse {
+        let partition = |&partition_index| OngoingPartitionReassignment {
+            partition_index,
+            ..Default::default()
+        };
+        let topics = self.topics.iter().flatten().map(|topic| OngoingTopicReassignment {
+            name: topic.name.clone(),
+            partitions: topic.partition_indexes.iter().map(partition).collect(),
+        });
+        ListPartitionReassignmentsResponse {
+            error_code: error.0,
+            error_message: message(error),
+            topics: topics.collect(),
+            ..Default::default()
+        }
+    }
+}
+
+impl ClusterRequest for AlterReplicaLogDirsRequest {
+    fn refusal(&self, error: ErrorCode) -> AlterReplicaLogDirsResponse {
+        let partition = |&partition_index| AlterReplicaLogDirPartitionResult {
+            partition_index,
+            error_code: error.0,
+        };
+        let topics = self.dirs.iter().flat_map(|dir| &dir.topics);
+        let results = topics.map(|topic| AlterReplicaLogDirTopicResult {
+            topic_name: topic.name.clone(),
+            partitions: topic.partitions.iter().map(partition).collect(),
+        });
+        AlterReplicaLogDirsResponse { results: results.collect(), ..Default::default() }
+    }
+}

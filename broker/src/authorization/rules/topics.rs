@@ -1,0 +1,125 @@
+//! Requests that create, grow and delete topics.
+
+use protocol::messages::create_partitions_response::CreatePartitionsTopicResult;
+use protocol::messages::create_topics_response::CreatableTopicResult;
+use protocol::messages::delete_topics_response::DeletableTopicResult;
+use protocol::messages::*;
+use protocol::{ErrorCode, Str, Uuid};
+use security::acl::Operation::{Alter, Delete, Describe, DescribeConfigs};
+use security::acl::ResourceType::Topic;
+
+use super::{message, take_denied};
+use crate::authorization::verdict::take_refused;
+use crate::authorization::{Access, Verdict};
+
+pub(crate) fn create(
+    access: &Access<'_>,
+    request: &mut CreateTopicsRequest,
+) -> Verdict<CreateTopicsResponse> {
+    let topics = &mut request.topics;
+    let denied = take_denied(topics, |of| of.name.clone(), |of| access.require_to_create(&of.name));
+    if !request.validate_only {
+        access.log_topics(topics.iter().map(|topic| &topic.name));
+    }
+    let refused = denied.into_iter().map(|(name, error)| CreatableTopicResult {
+        name,
+        error_code: error.0,
+        error_message: message(error),
+        ..Default::default()
+    });
+    let verdict = Verdict::with_refused(
+        refused.collect(),
+        topics.is_empty(),
+        |response: &mut CreateTopicsResponse| &mut response.topics,
+    );
+    // Earlier versions have no configs in their results.
+    if access.version < 5 { verdict } else { verdict.filtered(hide_configs) }
+}
+
+/// Who may create a topic may not therefore know its configs (KIP-525).
+fn hide_configs(access: &Access<'_>, response: &mut CreateTopicsResponse) {
+    for topic in &mut response.topics {
+        if topic.error_code == 0 && !access.allows(DescribeConfigs, Topic, &topic.name) {
+            *topic = CreatableTopicResult {
+                name: topic.name.clone(),
+                topic_id: topic.topic_id,
+                error_message: None,
+                topic_config_error_code: ErrorCode::TOPIC_AUTHORIZATION_FAILED.0,
+                ..Default::default()
+            };
+        }
+    }
+}
+
+pub(crate) fn create_partitions(
+    access: &Access<'_>,
+    request: &mut CreatePartitionsRequest,
+) -> Verdict<CreatePartitionsResponse> {
+    let topics = &mut request.topics;
+    let denied =
+        take_denied(topics, |of| of.name.clone(), |of| access.require(Alter, Topic, &of.name));
+    if !request.validate_only {
+        access.log_topics(topics.iter().map(|topic| &topic.name));
+    }
+    let refused = denied.into_iter().map(|(name, error)| CreatePartitionsTopicResult {
+        name,
+        error_code: error.0,
+        error_message: None,
+    });
+    Verdict::with_refused(
+        refused.collect(),
+        topics.is_empty(),
+        |response: &mut CreatePartitionsResponse| &mut response.results,
+    )
+}
+
+pub(crate) fn delete(
+    access: &Access<'_>,
+    request: &mut DeleteTopicsRequest,
+) -> Verdict<DeleteTopicsResponse> {
+    let mut refused = take_refused(&mut request.topic_names, |name| by_name(access, name));
+    refused.extend(take_refused(&mut request.topics, |topic| match &topic.name {
+        Some(name) => by_name(access, name),
+        None => by_id(access, topic.topic_id),
+    }));
+    let is_nothing_left = request.topic_names.is_empty() && request.topics.is_empty();
+    Verdict::with_refused(refused, is_nothing_left, |response: &mut DeleteTopicsResponse| {
+        &mut response.responses
+    })
+}
+
+/// Who may describe a topic learns that it does not exist.
+fn by_name(access: &Access<'_>, name: &Str) -> Option<DeletableTopicResult> {
+    let error = if access.allows_on_cluster(Delete) {
+        None
+    } else if let Err(error) = access.require(Describe, Topic, name) {
+        Some(error)
+    } else {
+        let exists = access.image.topic(name).is_some();
+        let error = access.require(Delete, Topic, name).err();
+        error.map(|error| if exists { error } else { ErrorCode::UNKNOWN_TOPIC_OR_PARTITION })
+    };
+    if error.is_none() {
+        access.log_topics([name]);
+    }
+    Some(not_deleted(Some(name.clone()), Uuid::ZERO, error?))
+}
+
+/// Who may describe a topic learns its name.
+fn by_id(access: &Access<'_>, id: Uuid) -> Option<DeletableTopicResult> {
+    let Some(topic) = access.image.topic_by_id(&id) else {
+        return Some(not_deleted(None, id, ErrorCode::UNKNOWN_TOPIC_ID));
+    };
+    if !access.allows_on_cluster(Delete)
+        && let Err(error) = access.require(Delete, Topic, &topic.name)
+    {
+        let name = access.allows(Describe, Topic, &topic.name).then(|| topic.name.clone());
+        return Some(not_deleted(name, id, error));
+    }
+    access.log_topics([&topic.name]);
+    None
+}
+
+fn not_deleted(name: Option<Str>, topic_id: Uuid, error: ErrorCode) -> DeletableTopicResult {
+    DeletableTopicResult { name, topic_id, error_code: error.0, error_message: message(error) }
+}
