@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use protocol::Str;
+use security::acl::{CLUSTER, Operation, ResourceType};
 use security::quota::{Bucket, Kind, Meters, Quota, Quotas, Rate, Windows};
 
 use crate::config::Configs;
@@ -121,7 +122,7 @@ pub(crate) fn node_client_id(node_id: i32) -> Str {
 
 /// The quota of a kind that applies to a request. Nodes have none; they neither produce nor consume.
 pub(crate) fn quota_of<'a>(
-    _broker: &Broker,
+    broker: &Broker,
     quotas: &Quotas,
     ctx: &'a RequestContext,
     kind: Kind,
@@ -129,7 +130,8 @@ pub(crate) fn quota_of<'a>(
     let (identity, client_id) = (&*ctx.identity, ctx.client_id.as_deref().unwrap_or_default());
     let quota = quotas.of_client(kind, identity.principal.name(), client_id)?;
     let is_node = !matches!(kind, Kind::Produce | Kind::Fetch)
-        && client_id.strip_prefix(NODE_PREFIX).is_some_and(|id| id.parse::<i32>().is_ok());
+        && client_id.strip_prefix(NODE_PREFIX).is_some_and(|id| id.parse::<i32>().is_ok())
+        && broker.allows(identity, Operation::ClusterAction, ResourceType::Cluster, CLUSTER);
     (!is_node && identity.proof != Proof::ThisNode).then_some(quota)
 }
 

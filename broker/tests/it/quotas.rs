@@ -3,6 +3,7 @@
 mod administration;
 mod cluster;
 mod mutations;
+mod nodes;
 mod traffic;
 
 use std::time::Duration;
