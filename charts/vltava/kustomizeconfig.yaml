@@ -23,6 +23,7 @@ nameReference:
     version: v1
     fieldSpecs:
       - {kind: StreamsApp, path: spec/schemaRegistry/credentialsSecret}
+      - {kind: User, path: spec/authentication/passwordSecret}
   - kind: Topic
     group: vltava.dev
     fieldSpecs:
@@ -35,3 +36,11 @@ nameReference:
       - {kind: StreamsApp, path: spec/tables/topic}
       - {kind: StreamsApp, path: spec/tests/expect/to}
       - {kind: User, path: spec/acls/resource/name}
+      - {kind: Connect, path: spec/access/reads}
+      - {kind: Connect, path: spec/access/writes}
+      - {kind: Connector, path: spec/access/reads}
+      - {kind: Connector, path: spec/access/writes}
+      - {kind: StreamsApp, path: spec/access/reads}
+      - {kind: StreamsApp, path: spec/access/writes}
+      - {kind: User, path: spec/reads}
+      - {kind: User, path: spec/writes}

@@ -69,7 +69,7 @@ pub fn all() -> Vec<CustomResourceDefinition> {
     vec![
         schema::canonical(cluster::resource::Cluster::crd(), "Waiting for the operator"),
         schema::canonical(Topic::crd(), "Waiting for the operator"),
-        schema::canonical(User::crd(), "Users are stored but not yet acted upon"),
+        schema::canonical(user::resource::User::crd(), "Waiting for the operator"),
         schema::canonical(connect::resource::Connect::crd(), "Waiting for the operator"),
         schema::canonical(connector::resource::Connector::crd(), "Waiting for the operator"),
         schema::canonical(streams_app::resource::StreamsApp::crd(), "Waiting for the operator"),

@@ -1,85 +1,16 @@
-//! `User`: a principal, what it may do and how much. So far only the schema: nothing acts upon it yet.
+//! `User`: a principal, what it may do and how much.
+//!
+//! [`resource`] is the kind. [`User`], [`UserSpec`], [`UserStatus`] and [`Authentication`] of this module itself are those of release 0.1.
 
-use kube::{CustomResource, KubeSchema};
+pub mod access;
+mod kind;
+mod released;
+pub mod resource;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::common::LocalRef;
-use crate::condition::Condition;
-
-/// What the user should be.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, CustomResource, KubeSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[kube(
-    group = "vltava.dev",
-    version = "v1alpha1",
-    kind = "User",
-    namespaced,
-    status = "UserStatus",
-    derive = "PartialEq",
-    shortname = "vu",
-    category = "vltava",
-    doc = "A user of a Cluster: how it proves who it is, what it may do, and how much. The operator does not act upon users yet.",
-    printcolumn(
-        name = "Ready",
-        type_ = "string",
-        json_path = ".status.conditions[?(@.type==\"Ready\")].status",
-        description = "Whether the user is as the spec asks."
-    ),
-    printcolumn(
-        name = "Status",
-        type_ = "string",
-        json_path = ".status.conditions[?(@.type==\"Ready\")].reason",
-        description = "Why, in a word."
-    ),
-    printcolumn(
-        name = "Cluster",
-        type_ = "string",
-        json_path = ".spec.clusterRef.name",
-        description = "Cluster that knows the user."
-    ),
-    printcolumn(
-        name = "Authentication",
-        type_ = "string",
-        json_path = ".spec.authentication.type",
-        description = "How the user proves who it is."
-    ),
-    printcolumn(
-        name = "Age",
-        type_ = "date",
-        json_path = ".metadata.creationTimestamp",
-        description = "Since the object was created."
-    ),
-    printcolumn(
-        name = "Message",
-        type_ = "string",
-        json_path = ".status.conditions[?(@.type==\"Ready\")].message",
-        description = "Why, for people."
-    )
-)]
-pub struct UserSpec {
-    /// Cluster that knows the user.
-    pub cluster_ref: LocalRef,
-    /// How the user proves who it is.
-    pub authentication: Authentication,
-    /// What the user may do. Nothing, if empty and the cluster has an authorizer.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 256))]
-    pub acls: Vec<Acl>,
-    /// How much the user may use. Default: no limit.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub quotas: Option<Quotas>,
-}
-
-/// How a user proves who it is.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-pub struct Authentication {
-    /// `scram-sha-512` and `scram-sha-256` use a password in a Secret named after the user; `tls` uses a client
-    /// certificate.
-    #[serde(rename = "type")]
-    pub type_: AuthenticationType,
-}
+pub use self::released::{Authentication, User, UserSpec, UserStatus};
 
 /// Mechanisms of authentication.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
@@ -190,17 +121,4 @@ pub struct Quotas {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub controller_mutation_rate: Option<i64>,
-}
-
-/// What the user is.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct UserStatus {
-    /// The `metadata.generation` that this status speaks of.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub observed_generation: Option<i64>,
-    /// `Ready`, `Reconciling` and `Stalled`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
-    pub conditions: Vec<Condition>,
 }

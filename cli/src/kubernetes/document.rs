@@ -72,7 +72,7 @@ fn resource(kind: &str) -> Option<ApiResource> {
     let all = [
         of::<crds::cluster::resource::Cluster>(),
         of::<crds::Topic>(),
-        of::<crds::User>(),
+        of::<crds::user::resource::User>(),
         of::<crds::connect::resource::Connect>(),
         of::<crds::connector::resource::Connector>(),
         of::<crds::streams_app::resource::StreamsApp>(),

@@ -57,7 +57,7 @@ pub(crate) fn plan(desired: &Desired, actual: &Actual, memory: &Memory, running:
     plan.platform(desired, memory, running);
     plan.removals(desired, actual, memory, running);
     for name in &desired.users {
-        let status = Status::ready("stored; users are not enforced yet");
+        let status = Status::ready("not needed here: the brokers of `vltava up` ask for no login");
         plan.statuses.insert(ObjectKey::new(Kind::User, name.clone()), status);
     }
     for (name, object) in &desired.topics {

@@ -9,6 +9,7 @@ use super::{ConnectStatus, OPERATOR_KEYS};
 use crate::common::{LocalRef, Resources, Storage, one};
 use crate::config;
 use crate::pod::PodSettings;
+use crate::user::access::Access;
 
 super::kind::connect! {
     /// What the worker group should be.
@@ -43,6 +44,9 @@ super::kind::connect! {
         /// CPU and memory of each worker. Default: 100m and 128Mi are requested, 1Gi is the limit.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub resources: Option<Resources>,
+        /// Rights on a protected cluster, beside those that the operator finds in the Connectors: for connectors that are made over REST.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub access: Option<Access>,
         /// Labels, placement and other settings of the pods.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub pod: Option<PodSettings>,
@@ -60,6 +64,7 @@ impl ConnectSpec {
             config: BTreeMap::new(),
             image: None,
             resources: None,
+            access: None,
             pod: None,
         }
     }

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{ConnectorState, ConnectorStatus, OPERATOR_KEYS};
 use crate::common::{LocalRef, Resources, Storage, one};
 use crate::config;
+use crate::user::access::Access;
 
 super::kind::connector! {
     /// What the connector should be.
@@ -40,6 +41,9 @@ super::kind::connector! {
         )]
         #[schemars(schema_with = "config_schema")]
         pub config: BTreeMap<String, String>,
+        /// Rights on a protected cluster, beside those that the operator finds in `config`. All connectors of a Connect share their rights.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub access: Option<Access>,
     }
 }
 

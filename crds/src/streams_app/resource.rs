@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::StreamsAppStatus;
 use crate::common::{LocalRef, Resources, Storage, one};
+use crate::user::access::Access;
 
 /// Annotation: each new value stops the workers, deletes the application's state and offsets, and starts them again, once.
 pub const RESET: &str = "vltava.dev/reset";
@@ -54,6 +55,9 @@ super::kind::streams_app! {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[schemars(length(max = 64), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
         pub tests: Vec<AppTest>,
+        /// Rights on a protected cluster, beside those that sources, tables and pipelines need: for a topology that is built into `image`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub access: Option<Access>,
         /// Volume of each worker, for state. State is also in changelog topics, so a lost volume costs time only.
         #[serde(default)]
         pub storage: Storage,

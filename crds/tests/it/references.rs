@@ -16,6 +16,8 @@ fn references(kind: &str, path: &str, schema: &Value, found: &mut BTreeSet<Strin
         let names_topic = name.to_lowercase().ends_with("topic") || name == "to";
         if name.ends_with("Ref") {
             found.insert(format!("{kind} {path}/name"));
+        } else if name == "reads" || name == "writes" {
+            found.insert(format!("{kind} {path}"));
         } else if (names_topic || name.ends_with("Secret")) && field["type"] == "string" {
             found.insert(format!("{kind} {path}"));
         }

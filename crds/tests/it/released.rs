@@ -129,3 +129,17 @@ fn a_released_connector_is_one_of_today() {
     assert_eq!(current.connect_name().as_deref(), Some("demo"));
     assert_eq!(crds::Connector::crd(), crds::connector::resource::Connector::crd());
 }
+
+#[test]
+fn a_released_user_is_one_of_today() {
+    let spec = crds::UserSpec {
+        cluster_ref: crds::LocalRef::new("demo"),
+        authentication: crds::user::Authentication { type_: crds::user::AuthenticationType::Tls },
+        acls: Vec::new(),
+        quotas: None,
+    };
+    let text = serde_json::to_string(&crds::User::new("alice", spec)).unwrap();
+    let current: crds::user::resource::User = serde_json::from_str(&text).unwrap();
+    assert_eq!(serde_json::to_string(&current).unwrap(), text);
+    assert_eq!(crds::User::crd(), crds::user::resource::User::crd());
+}
