@@ -97,16 +97,27 @@ struct NewConnector<'a> {
 
 /// The API of all Connects; `url` says which.
 #[derive(Clone, Debug)]
-pub(crate) struct ConnectRest(Client);
+pub(crate) struct ConnectRest {
+    plain: Client,
+    /// With the operator's certificate.
+    https: Option<Client>,
+    /// Whether no worker takes plain requests any more, so that none is sent.
+    is_https_only: bool,
+}
 
 impl ConnectRest {
     pub(crate) fn new(client: Client) -> Self {
-        Self(client)
+        Self { plain: client, https: None, is_https_only: false }
+    }
+
+    /// For workers that may ask for a login. While only some of them do, a request goes over TLS once a worker has asked for that.
+    pub(crate) fn with_login(&self, https: Option<Client>, is_https_only: bool) -> Self {
+        Self { plain: self.plain.clone(), https, is_https_only }
     }
 
     /// Whether workers answer, and their version.
     pub(crate) async fn worker(&self, url: &str) -> Result<WorkerInfo, RestFailure> {
-        let found = read(self.request(Method::GET, url, "/")).await?;
+        let found = self.read(self.request(Method::GET, url, "/")).await?;
         found.ok_or_else(|| RestFailure::Later("the worker's root is missing".to_owned()))
     }
 
@@ -115,7 +126,7 @@ impl ConnectRest {
         &self,
         url: &str,
     ) -> Result<BTreeMap<String, BTreeMap<String, String>>, RestFailure> {
-        let listed = read(self.request(Method::GET, url, "/connectors?expand=info")).await?;
+        let listed = self.read(self.request(Method::GET, url, "/connectors?expand=info")).await?;
         let listed: BTreeMap<String, Listed> = listed.unwrap_or_default();
         let text =
             |(key, value): (String, serde_json::Value)| Some((key, value.as_str()?.to_owned()));
@@ -129,7 +140,7 @@ impl ConnectRest {
         url: &str,
         name: &str,
     ) -> Result<Option<BTreeMap<String, String>>, RestFailure> {
-        read(self.request(Method::GET, url, &format!("/connectors/{name}/config"))).await
+        self.read(self.request(Method::GET, url, &format!("/connectors/{name}/config"))).await
     }
 
     /// A connector's status, or `None` if it has none yet.
@@ -138,7 +149,7 @@ impl ConnectRest {
         url: &str,
         name: &str,
     ) -> Result<Option<ConnectorInfo>, RestFailure> {
-        read(self.request(Method::GET, url, &format!("/connectors/{name}/status"))).await
+        self.read(self.request(Method::GET, url, &format!("/connectors/{name}/status"))).await
     }
 
     /// Creates a connector in a state (KIP-980).
@@ -150,7 +161,7 @@ impl ConnectRest {
         state: &str,
     ) -> Result<(), RestFailure> {
         let body = NewConnector { name, config, initial_state: state };
-        order(self.request(Method::POST, url, "/connectors").json(&body)).await
+        self.order(self.request(Method::POST, url, "/connectors").json(&body)).await
     }
 
     /// Replaces a connector's configuration.
@@ -160,13 +171,15 @@ impl ConnectRest {
         name: &str,
         config: &BTreeMap<String, String>,
     ) -> Result<(), RestFailure> {
-        order(self.request(Method::PUT, url, &format!("/connectors/{name}/config")).json(config))
-            .await
+        self.order(
+            self.request(Method::PUT, url, &format!("/connectors/{name}/config")).json(config),
+        )
+        .await
     }
 
     /// Changes a connector's state: `pause`, `resume` or `stop`.
     pub(crate) async fn turn(&self, url: &str, name: &str, verb: &str) -> Result<(), RestFailure> {
-        order(self.request(Method::PUT, url, &format!("/connectors/{name}/{verb}"))).await
+        self.order(self.request(Method::PUT, url, &format!("/connectors/{name}/{verb}"))).await
     }
 
     /// Restarts a connector and its tasks, or those of them that have failed (KIP-745).
@@ -177,7 +190,7 @@ impl ConnectRest {
         only_failed: bool,
     ) -> Result<(), RestFailure> {
         let path = format!("/connectors/{name}/restart?includeTasks=true&onlyFailed={only_failed}");
-        order(self.request(Method::POST, url, &path).timeout(RESTART_TIMEOUT)).await
+        self.order(self.request(Method::POST, url, &path).timeout(RESTART_TIMEOUT)).await
     }
 
     /// A connector's committed offsets (KIP-875), or `None` if there is none of that name.
@@ -186,8 +199,9 @@ impl ConnectRest {
         url: &str,
         name: &str,
     ) -> Result<Option<Vec<serde_json::Value>>, RestFailure> {
-        let found =
-            read(self.request(Method::GET, url, &format!("/connectors/{name}/offsets"))).await?;
+        let found = self
+            .read(self.request(Method::GET, url, &format!("/connectors/{name}/offsets")))
+            .await?;
         Ok(found.map(|Offsets { offsets }| offsets))
     }
 
@@ -199,13 +213,13 @@ impl ConnectRest {
         body: &serde_json::Value,
     ) -> Result<(), RestFailure> {
         let request = self.request(Method::PATCH, url, &format!("/connectors/{name}/offsets"));
-        order(request.json(body).timeout(OFFSETS_TIMEOUT)).await
+        self.order(request.json(body).timeout(OFFSETS_TIMEOUT)).await
     }
 
     /// Deletes all offsets of a stopped connector.
     pub(crate) async fn reset_offsets(&self, url: &str, name: &str) -> Result<(), RestFailure> {
         let request = self.request(Method::DELETE, url, &format!("/connectors/{name}/offsets"));
-        order(request.timeout(OFFSETS_TIMEOUT)).await
+        self.order(request.timeout(OFFSETS_TIMEOUT)).await
     }
 
     /// Deletes a connector; one that does not exist is deleted already.
@@ -219,7 +233,7 @@ impl ConnectRest {
     }
 
     async fn delete_path(&self, url: &str, path: &str) -> Result<(), RestFailure> {
-        let answer = send(self.request(Method::DELETE, url, path)).await?;
+        let answer = self.send(self.request(Method::DELETE, url, path)).await?;
         if answer.status() == StatusCode::NOT_FOUND {
             Ok(())
         } else {
@@ -229,32 +243,45 @@ impl ConnectRest {
 
     /// Names of objects are DNS labels, so a path needs no escapes.
     fn request(&self, method: Method, url: &str, path: &str) -> RequestBuilder {
-        self.0.request(method, format!("{url}{path}"))
+        self.plain.request(method, format!("{url}{path}"))
+    }
+
+    async fn read<T: DeserializeOwned>(
+        &self,
+        request: RequestBuilder,
+    ) -> Result<Option<T>, RestFailure> {
+        let answer = self.send(request).await?;
+        if answer.status() == StatusCode::NOT_FOUND {
+            return Ok(None);
+        }
+        let read = check(answer).await?.json().await.map(Some);
+        read.map_err(|e| RestFailure::Later(format!("the answer does not read: {}", plain(&e))))
+    }
+
+    async fn order(&self, request: RequestBuilder) -> Result<(), RestFailure> {
+        check(self.send(request).await?).await.map(|_| ())
+    }
+
+    async fn send(&self, request: RequestBuilder) -> Result<reqwest::Response, RestFailure> {
+        let mut request = request.build().map_err(not_sent)?;
+        let Some(https) = &self.https else {
+            return self.plain.execute(request).await.map_err(not_sent);
+        };
+        if let Some(first) = request.try_clone().filter(|_| !self.is_https_only) {
+            let answer = self.plain.execute(first).await.map_err(not_sent)?;
+            if answer.status() != StatusCode::UPGRADE_REQUIRED {
+                return Ok(answer);
+            }
+        }
+        let changed = request.url_mut().set_scheme("https");
+        changed.map_err(|()| RestFailure::NotTaken("the address takes no TLS".to_owned()))?;
+        https.execute(request).await.map_err(not_sent)
     }
 }
 
-async fn read<T: DeserializeOwned>(request: RequestBuilder) -> Result<Option<T>, RestFailure> {
-    let answer = send(request).await?;
-    if answer.status() == StatusCode::NOT_FOUND {
-        return Ok(None);
-    }
-    let answer = check(answer).await?;
-    answer
-        .json()
-        .await
-        .map(Some)
-        .map_err(|e| RestFailure::Later(format!("the answer does not read: {}", plain(&e))))
-}
-
-async fn order(request: RequestBuilder) -> Result<(), RestFailure> {
-    check(send(request).await?).await.map(|_| ())
-}
-
-async fn send(request: RequestBuilder) -> Result<reqwest::Response, RestFailure> {
-    request.send().await.map_err(|error| {
-        let failure = if error.is_connect() { RestFailure::NotTaken } else { RestFailure::Later };
-        failure(plain(&error))
-    })
+fn not_sent(error: reqwest::Error) -> RestFailure {
+    let failure = if error.is_connect() { RestFailure::NotTaken } else { RestFailure::Later };
+    failure(plain(&error))
 }
 
 async fn check(answer: reqwest::Response) -> Result<reqwest::Response, RestFailure> {
@@ -269,7 +296,7 @@ async fn check(answer: reqwest::Response) -> Result<reqwest::Response, RestFailu
     let text = if text.is_empty() { status.to_string() } else { text };
     Err(match status {
         StatusCode::BAD_REQUEST | StatusCode::UNPROCESSABLE_ENTITY => RestFailure::Refused(text),
-        StatusCode::CONFLICT => RestFailure::NotTaken(text),
+        StatusCode::CONFLICT | StatusCode::UPGRADE_REQUIRED => RestFailure::NotTaken(text),
         _ => RestFailure::Later(text),
     })
 }

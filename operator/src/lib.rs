@@ -1,7 +1,7 @@
 //! The operator: turns the objects of [`crds`] into StatefulSets, Services, ConfigMaps and volumes, and, through
 //! Kafka's and Connect's own protocols, into topics and connectors.
 //!
-//! **Contents.** One folder a kind ([`cluster`], [`topic`], [`rebalance`], [`connect`], [`connector`], [`schema_registry`], [`streams_app`], and [`user`], which only says that it does nothing yet), each in
+//! **Contents.** One folder a kind ([`cluster`], [`topic`], [`rebalance`], [`connect`], [`connector`], [`schema_registry`], [`streams_app`], [`user`]), each in
 //! the same four steps: *dereference* (reads), *validate* (pure), *build* or *plan* (pure), *apply*; then
 //! *status*. Around them: [`drive`] runs the steps for a kind and writes its status, [`verdict`] turns an
 //! outcome into conditions, [`events`] publishes it, [`api`] is server-side apply, [`patience`] its client, [`workload`] is what all pods have in

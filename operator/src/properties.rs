@@ -21,7 +21,7 @@ pub(crate) fn trimmed(config: &BTreeMap<String, String>) -> String {
     config.iter().map(|(key, value)| format!("{key}={}\n", escaped(value))).collect()
 }
 
-fn escaped(value: &str) -> String {
+pub(crate) fn escaped(value: &str) -> String {
     value.replace('\\', "\\\\")
 }
 

@@ -7,9 +7,10 @@ use crds::cluster::resource::Cluster;
 use crds::connect::resource::Connect;
 use crds::connector::resource::Connector;
 use crds::streams_app::resource::StreamsApp;
-use crds::{Rebalance, SchemaRegistry, Topic, User};
+use crds::user::resource::User;
+use crds::{Rebalance, SchemaRegistry, Topic};
 use futures_util::future::{BoxFuture, join_all};
-use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod, Secret};
 use kube::Client;
 use kube::runtime::watcher;
 use tokio_util::sync::CancellationToken;
@@ -22,12 +23,13 @@ use crate::context::Context;
 use crate::definitions;
 use crate::drive;
 use crate::health::{self, HealthError};
+use crate::labels::MANAGED_SELECTOR;
 use crate::lease::{Leadership, LeaseError};
 use crate::metrics::Metrics;
 use crate::other_release;
 use crate::patience;
 use crate::watches::{
-    Guarded, Scope, any, of_cluster, of_connector, on_change, on_connect, on_topic,
+    Guarded, Scope, any, of_cluster, of_connector, on_change, on_connect, on_topic, users_of,
 };
 use crate::webhook::{self, ServerError, WebhookServer};
 
@@ -212,7 +214,7 @@ async fn control(
         on_change(known_topics.clone(), |t: &Topic| &t.spec.cluster_ref.name),
     );
     let known = connects.store();
-    let connects = scope.owning_pods(connects).watches(
+    let connects = scope.owning_workers(connects).watches(
         scope.api::<Cluster>(),
         any(),
         on_change(known, |c: &Connect| &c.spec.cluster_ref.name),
@@ -222,7 +224,7 @@ async fn control(
     let connectors = connectors.watches(scope.api::<Connect>(), any(), on_connect(known));
     let known = apps.store();
     let apps = scope
-        .owning_pods(apps)
+        .owning_workers(apps)
         .watches(
             scope.api::<Cluster>(),
             any(),
@@ -235,6 +237,10 @@ async fn control(
         any(),
         on_change(known, |r: &Rebalance| &r.spec.cluster_ref.name),
     );
+    let known = users.store();
+    let users = users
+        .owns(scope.api::<Secret>(), watcher::Config::default().labels(MANAGED_SELECTOR))
+        .watches(scope.api::<Cluster>(), any(), users_of(known));
     let keep = webhook.map(|webhook| {
         let (place, serving) = (webhook.place.clone(), webhook.serving.clone());
         webhook::keep(client.clone(), place, known_clusters, serving)
@@ -269,7 +275,7 @@ async fn control_registries(scope: &Scope, ctx: Arc<Context>, stop: Cancellation
     let registries = scope.controller::<SchemaRegistry>();
     let of_cluster = on_change(registries.store(), |r: &SchemaRegistry| &r.spec.cluster_ref.name);
     let registries =
-        scope.owning_pods(registries).watches(scope.api::<Cluster>(), any(), of_cluster);
+        scope.owning_workers(registries).watches(scope.api::<Cluster>(), any(), of_cluster);
     drive::run(registries, ctx, stop).await;
 }
 

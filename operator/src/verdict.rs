@@ -99,6 +99,21 @@ pub(crate) fn is_stalled(conditions: &[Condition]) -> bool {
     conditions.iter().any(|c| c.type_ == ConditionType::Stalled.as_str() && is_true(c))
 }
 
+/// An object that was as its spec asks does not stop being so because its cluster cannot be asked just now: a restart of a broker must
+/// not turn every topic and user over.
+pub(crate) fn keep_ready(
+    before: &[Condition],
+    generation: Option<i64>,
+    verdict: Verdict,
+) -> Verdict {
+    let cannot_ask = matches!(verdict.reason(), Reason::Unreachable | Reason::ClusterNotReady);
+    if !cannot_ask || !is_ready(before, generation) {
+        return verdict;
+    }
+    let ready = before.iter().find(|c| c.type_ == ConditionType::Ready.as_str());
+    Verdict::ready(ready.map(|c| c.message.clone()).unwrap_or_default())
+}
+
 /// The first line, cut to what fits.
 fn shorten(message: &str) -> String {
     let line = message.trim().lines().next().unwrap_or_default();

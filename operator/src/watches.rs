@@ -8,6 +8,7 @@ use crds::cluster::resource::Cluster;
 use crds::connect::resource::Connect;
 use crds::connector::resource::Connector;
 use crds::streams_app::resource::StreamsApp;
+use crds::user::resource::User;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Service};
 use kube::core::{DeserializeGuard, NamespaceResourceScope};
@@ -19,6 +20,7 @@ use kube::{Api, Client, Resource, ResourceExt as _};
 use crate::api::Namespaced;
 use crate::cluster;
 use crate::labels::MANAGED_SELECTOR;
+use crate::user::cluster_namespace;
 use crate::watch_backoff::WatchBackoff;
 
 /// An object of a kind, or what is wrong with it.
@@ -66,6 +68,18 @@ impl Scope {
             .owns(self.api::<Service>(), managed.clone())
             .owns(self.api::<ConfigMap>(), managed)
     }
+
+    /// [`Self::owning_pods`] for a kind whose pods log in as a User that it owns.
+    pub(crate) fn owning_workers<K>(
+        &self,
+        controller: Controller<Guarded<K>>,
+    ) -> Controller<Guarded<K>>
+    where
+        K: Namespaced + Send + Sync + 'static,
+    {
+        let managed = watcher::Config::default().labels(MANAGED_SELECTOR);
+        self.owning_pods(controller).owns(self.api::<User>(), managed)
+    }
 }
 
 /// Maps a change of a broker's pod or volume to its cluster. StatefulSets show most of it, but not that a pod has got a
@@ -109,6 +123,20 @@ where
         let (namespace, name) = (changed.namespace(), changed.name_any());
         let state = store.state();
         let refers = |k: &K| k.namespace() == namespace && reference(k) == name;
+        let hits = state.iter().filter(|guard| guard.0.as_ref().is_ok_and(refers));
+        hits.map(|guard| ObjectRef::from_obj(guard.as_ref())).collect()
+    }
+}
+
+/// Maps a change of a Cluster to its Users, in whatever namespace.
+pub(crate) fn users_of(
+    store: Store<Guarded<User>>,
+) -> impl Fn(Guarded<Cluster>) -> Vec<ObjectRef<Guarded<User>>> + Send + Sync + 'static {
+    move |cluster: Guarded<Cluster>| {
+        let (namespace, name) = (cluster.namespace().unwrap_or_default(), cluster.name_any());
+        let state = store.state();
+        let refers =
+            |u: &User| u.spec.cluster_ref.name == name && cluster_namespace(u) == namespace;
         let hits = state.iter().filter(|guard| guard.0.as_ref().is_ok_and(refers));
         hits.map(|guard| ObjectRef::from_obj(guard.as_ref())).collect()
     }

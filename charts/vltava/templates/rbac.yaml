@@ -14,20 +14,28 @@ rules:
   - apiGroups: [vltava.dev]
     resources: [clusters, topics, users, connects, connectors, streamsapps, rebalances, schemaregistries]
     verbs: [get, list, watch]
-  # The finalizers of topics, and of connectors that an older release or a person made.
+  # The finalizers of topics and users, and of connectors that an older release or a person made.
   - apiGroups: [vltava.dev]
-    resources: [topics, connectors]
+    resources: [topics, connectors, users]
     verbs: [patch]
   # The Connect of a Connector that has workers of its own.
   - apiGroups: [vltava.dev]
     resources: [connects]
     verbs: [create, update]
+  # The User that workers of a protected cluster log in as.
+  - apiGroups: [vltava.dev]
+    resources: [users]
+    verbs: [create, update, delete]
+  # The Secret of a User, and the one that has a password of its own.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [get, list, watch, create, update, delete]
   - apiGroups: [vltava.dev]
     resources: [clusters/status, topics/status, users/status, connects/status, connectors/status, streamsapps/status, rebalances/status, schemaregistries/status]
     verbs: [patch]
   # Where the API server enforces permissions of owner references.
   - apiGroups: [vltava.dev]
-    resources: [clusters/finalizers, connects/finalizers, connectors/finalizers, streamsapps/finalizers, schemaregistries/finalizers]
+    resources: [clusters/finalizers, connects/finalizers, connectors/finalizers, streamsapps/finalizers, schemaregistries/finalizers, users/finalizers]
     verbs: [update]
   # Server-side apply creates and patches. A StatefulSet is deleted when its broker was scaled away and is empty, and that
   # of workers when its volume templates have to change before there is a volume.

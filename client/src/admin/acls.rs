@@ -4,30 +4,28 @@ use protocol::Str;
 use protocol::messages::create_acls_request::AclCreation;
 use protocol::messages::delete_acls_request::DeleteAclsFilter;
 use protocol::messages::describe_acls_response::{AclDescription, DescribeAclsResource};
-use protocol::messages::{CreateAclsRequest, DeleteAclsRequest, DescribeAclsRequest};
+use protocol::messages::{
+    CreateAclsRequest, DeleteAclsRequest, DescribeAclsRequest, DescribeAclsResponse,
+};
 use security::acl::{ANY, Acl, AclFilter, Operation, PatternType, Permission, ResourceType};
 
 use super::Admin;
+use crate::cluster::Lane;
 use crate::{ApiError, ClientError};
 
 impl Admin {
     /// The ACLs that a filter selects, as one of the brokers knows them. It may not know the latest change yet.
     pub async fn describe_acls(&self, filter: &AclFilter) -> Result<Vec<Acl>, ClientError> {
-        let filter = encode_filter(filter);
-        let request = DescribeAclsRequest {
-            resource_type_filter: filter.resource_type_filter,
-            resource_name_filter: filter.resource_name_filter,
-            pattern_type_filter: filter.pattern_type_filter,
-            principal_filter: filter.principal_filter,
-            host_filter: filter.host_filter,
-            operation: filter.operation,
-            permission_type: filter.permission_type,
-        };
-        let response = self.call(&request).await?;
-        ApiError::check_with(response.error_code, response.error_message.as_ref())?;
-        let acls =
-            response.resources.iter().flat_map(|of| of.acls.iter().map(|acl| decode(of, acl)));
-        acls.collect::<Option<_>>().ok_or(ClientError::Incomplete("ACLs that this client can read"))
+        decode_all(&self.call(&describe(filter)).await?)
+    }
+
+    /// The same as this broker knows them, in one try.
+    pub async fn describe_acls_at(
+        &self,
+        broker: i32,
+        filter: &AclFilter,
+    ) -> Result<Vec<Acl>, ClientError> {
+        decode_all(&self.client.call_node(broker, Lane::SHARED, &describe(filter), i16::MAX).await?)
     }
 
     /// Creates ACLs; one that exists is no error. Where one is refused, the others may have been created.
@@ -58,6 +56,25 @@ impl Admin {
         }
         Ok(())
     }
+}
+
+fn describe(filter: &AclFilter) -> DescribeAclsRequest {
+    let filter = encode_filter(filter);
+    DescribeAclsRequest {
+        resource_type_filter: filter.resource_type_filter,
+        resource_name_filter: filter.resource_name_filter,
+        pattern_type_filter: filter.pattern_type_filter,
+        principal_filter: filter.principal_filter,
+        host_filter: filter.host_filter,
+        operation: filter.operation,
+        permission_type: filter.permission_type,
+    }
+}
+
+fn decode_all(response: &DescribeAclsResponse) -> Result<Vec<Acl>, ClientError> {
+    ApiError::check_with(response.error_code, response.error_message.as_ref())?;
+    let acls = response.resources.iter().flat_map(|of| of.acls.iter().map(|acl| decode(of, acl)));
+    acls.collect::<Option<_>>().ok_or(ClientError::Incomplete("ACLs that this client can read"))
 }
 
 fn encode(acl: &Acl) -> AclCreation {

@@ -1,6 +1,7 @@
 //! What Kubernetes knows of the kind beside its spec: names, columns, and rules of the whole object.
 
-pub(super) const FIXED_CLUSTER: &str = "clusterRef cannot be changed once the cluster knows the user: create another User instead";
+pub(super) const FIXED_CLUSTER: &str =
+    "clusterRef cannot be changed once the cluster knows the user: create another User instead";
 
 /// Makes `User` of a `UserSpec`: of today's, and of that of release 0.1.
 macro_rules! user {

@@ -7,8 +7,10 @@ use kube::ResourceExt as _;
 
 use super::{names, size};
 use crate::api::{self, ApiFailure};
+use crate::connect_rest::ConnectRest;
 use crate::context::Context;
 use crate::references::ClusterFound;
+use crate::user::worker::{Found, Kind, Login};
 
 /// What is there.
 #[derive(Debug, Default)]
@@ -20,26 +22,40 @@ pub(crate) struct Live {
     pub(crate) claims: Vec<PersistentVolumeClaim>,
     /// What a lone worker reports, if it is to get others and answers.
     pub(crate) version: Option<String>,
+    pub(crate) login: Found,
+    /// With the operator's certificate, if workers may ask for it.
+    pub(crate) https: Option<reqwest::Client>,
+}
+
+impl Live {
+    /// The client for these workers.
+    pub(crate) fn rest(&self, ctx: &Context) -> ConnectRest {
+        let all_log_in = self.set.as_ref().and_then(Login::of).is_some()
+            && self.pods.iter().all(Login::is_used_by);
+        ctx.connect.with_login(self.https.clone(), all_log_in)
+    }
 }
 
 pub(crate) async fn dereference(object: &Connect, ctx: &Context) -> Result<Live, ApiFailure> {
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
     let (common, labels) = (names::common(&name), names::labels(&name).query());
-    let (cluster, set, pods, mut claims) = tokio::try_join!(
+    let (cluster, set, pods, mut claims, login) = tokio::try_join!(
         ClusterFound::get(ctx, &namespace, &object.spec.cluster_ref.name),
         api::get(&ctx.client, &namespace, &common),
         api::list(&ctx.client, &namespace, &labels),
         api::list::<PersistentVolumeClaim>(&ctx.client, &namespace, &labels),
+        Found::read(ctx, Kind::Connect, &namespace, &name, &object.spec.cluster_ref.name),
     )?;
     for volume in (0..object.spec.replicas).map(|ordinal| names::volume(&name, ordinal)) {
         if !claims.iter().any(|claim| claim.metadata.name.as_ref() == Some(&volume)) {
             claims.extend(api::get(&ctx.client, &namespace, &volume).await?);
         }
     }
-    let mut version = None;
-    if size::grows_from_one(object.spec.replicas, set.as_ref(), &pods) {
-        let worker = ctx.connect.worker(&names::url(&name, &namespace)).await;
-        version = worker.ok().map(|worker| worker.version);
+    let https = login.https(ctx).await?;
+    let mut live = Live { cluster, set, pods, claims, version: None, login, https };
+    if size::grows_from_one(object.spec.replicas, live.set.as_ref(), &live.pods) {
+        let worker = live.rest(ctx).worker(&names::url(&name, &namespace)).await;
+        live.version = worker.ok().map(|worker| worker.version);
     }
-    Ok(Live { cluster, set, pods, claims, version })
+    Ok(live)
 }

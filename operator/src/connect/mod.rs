@@ -4,9 +4,10 @@ mod apply;
 mod build;
 mod dereference;
 mod mounts;
-mod names;
+pub(crate) mod names;
 mod network_policy;
 mod orphans;
+mod rights;
 mod size;
 mod status;
 mod validate;
@@ -22,9 +23,11 @@ use crate::causes::{self, Suspect};
 use crate::context::Context;
 use crate::drive::{Outcome, reconciled};
 use crate::stuck_pods;
+use crate::user::worker::{self, Step};
 use crate::verdict::Verdict;
 use crate::workload::{PodState, pod_state, set_state};
 
+use self::build::Children;
 use self::dereference::Live;
 use self::validate::Wanted;
 pub(crate) use names::{OWNER_KEY, group_id, url};
@@ -62,20 +65,39 @@ async fn carry_out(
     live: &Live,
     ctx: &Context,
 ) -> Result<(Verdict, ConnectStatus, Duration), ApiFailure> {
-    let wanted = match validate::validate(object, live, &ctx.config.image) {
-        Ok(wanted) => wanted,
+    let (wanted, children) = match admit(object, live, ctx).await? {
+        Ok(admitted) => admitted,
         Err(verdict) => {
             network_policy::keep(ctx, object, live).await?;
             return Ok((verdict, object.status.clone().unwrap_or_default(), WAIT));
         }
     };
     network_policy::apply(ctx, object, &wanted, &live.pods).await?;
-    let (applied, refused) = apply::apply(ctx, live, build::build(&wanted)).await?;
+    let (applied, refused) = apply::apply(ctx, live, children).await?;
     stuck_pods::delete(ctx, &wanted.namespace, &[&applied], &live.pods).await?;
     let (verdict, status) = status::status(ctx, &wanted, live, &applied).await;
     let verdict = causes::explain(ctx, &wanted.namespace, suspect(&wanted, live), verdict).await;
     let verdict = refused.map_or(verdict, |failure| failure.verdict());
     Ok((verdict, status, POLL))
+}
+
+/// What may be applied now, or why nothing may. Workers that log in get their User first.
+async fn admit(
+    object: &Connect,
+    live: &Live,
+    ctx: &Context,
+) -> Result<Result<(Wanted, Children), Verdict>, ApiFailure> {
+    let wanted = match validate::validate(object, live, &ctx.config.image) {
+        Ok(wanted) => wanted,
+        Err(verdict) => return Ok(Err(verdict)),
+    };
+    let rights = match rights::of(object, &wanted, live, ctx).await? {
+        Ok(rights) => rights,
+        Err(verdict) => return Ok(Err(verdict)),
+    };
+    let children = build::build(&wanted);
+    let step = Step { set: live.set.as_ref(), pods: &live.pods, next: &children.set };
+    Ok(worker::apply(ctx, &live.login, step, rights).await?.map(|()| (wanted, children)))
 }
 
 /// Whose Events may say why the first worker that is not ready does not come.
@@ -91,7 +113,7 @@ fn suspect(wanted: &Wanted, live: &Live) -> Option<Suspect> {
 
 /// Deletes the connectors whose objects are gone; gives whether none of them is left.
 async fn delete_orphans(object: &Connect, live: &Live, ctx: &Context) -> Result<bool, ApiFailure> {
-    let Err(why) = orphans::delete(object, &live.pods, ctx).await? else { return Ok(true) };
+    let Err(why) = orphans::delete(object, live, ctx).await? else { return Ok(true) };
     let (namespace, name) = (object.namespace(), object.name_any());
     tracing::warn!(namespace, name, why, "connectors without an object may be left");
     Ok(false)

@@ -16,6 +16,7 @@ use crate::api::{self, ApiFailure};
 use crate::context::Context;
 use crate::drive::Reconciled as _;
 use crate::labels::Map;
+use crate::user::worker;
 
 /// The label that the chart gives the operator's pods.
 const OPERATOR_LABEL: (&str, &str) = ("app.kubernetes.io/name", "vltava-operator");
@@ -51,8 +52,12 @@ pub(super) async fn keep(ctx: &Context, object: &Connect, live: &Live) -> Result
     if workers.is_some_and(has_secret) { make(ctx, object).await } else { Ok(()) }
 }
 
+/// The Secret that workers log in with does not count: those that have it ask their own callers for a login.
 fn has_secret(pod: &PodSpec) -> bool {
-    pod.volumes.iter().flatten().any(|volume| volume.secret.is_some())
+    pod.volumes
+        .iter()
+        .flatten()
+        .any(|volume| volume.secret.is_some() && volume.name != worker::VOLUME)
 }
 
 async fn make(ctx: &Context, object: &Connect) -> Result<(), ApiFailure> {

@@ -8,9 +8,10 @@ use crds::connector::resource::{Connector, workers_name};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 
+use super::dereference::Live;
 use super::names;
 use crate::api::{self, ApiFailure};
-use crate::connect_rest::RestFailure;
+use crate::connect_rest::{ConnectRest, RestFailure};
 use crate::connector::is_marked;
 use crate::context::Context;
 use crate::workload::{PodState, pod_state};
@@ -19,13 +20,13 @@ use crate::workload::{PodState, pod_state};
 /// what stands in the way.
 pub(super) async fn delete(
     object: &Connect,
-    pods: &[Pod],
+    live: &Live,
     ctx: &Context,
 ) -> Result<Result<(), String>, ApiFailure> {
     let (namespace, connect) = (object.namespace().unwrap_or_default(), object.name_any());
-    let url = &names::url(&connect, &namespace);
+    let (url, rest) = (&names::url(&connect, &namespace), live.rest(ctx));
     // First the connectors: whoever has one by now, and is not among the objects that are read next, is gone.
-    let connectors = match ctx.connect.connectors(url).await {
+    let connectors = match rest.connectors(url).await {
         Ok(connectors) => connectors,
         Err(failure) => return Ok(Err(failure.to_string())),
     };
@@ -40,8 +41,9 @@ pub(super) async fn delete(
         if let Err(why) = ctx.may_act(&namespace).await? {
             return Ok(Err(why));
         }
-        let workers = workers(&connect, &namespace, pods);
-        if let Err(failure) = delete_on_leader(ctx, &workers, &name, |c| is_ours(&name, c)).await {
+        let workers = workers(&connect, &namespace, &live.pods);
+        if let Err(failure) = delete_on_leader(&rest, &workers, &name, |c| is_ours(&name, c)).await
+        {
             return Ok(Err(failure.to_string()));
         }
         tracing::info!(namespace, connect, name, "deleted a connector, as its object is gone");
@@ -61,15 +63,15 @@ fn workers(connect: &str, namespace: &str, pods: &[Pod]) -> Vec<String> {
 /// Deletes a connector if the leader has it with the mark. Another worker may lag, and show the mark of a connector that a person has
 /// replaced since. So the worker that shows the mark has to delete the connector without forwarding, which only the leader can.
 async fn delete_on_leader(
-    ctx: &Context,
+    rest: &ConnectRest,
     workers: &[String],
     name: &str,
     has_mark: impl Fn(&BTreeMap<String, String>) -> bool,
 ) -> Result<(), RestFailure> {
     let mut failure = RestFailure::Later(format!("no leader has connector {name} with the mark"));
     for url in workers {
-        let deleted = match ctx.connect.config(url, name).await {
-            Ok(Some(config)) if has_mark(&config) => ctx.connect.delete_if_leader(url, name).await,
+        let deleted = match rest.config(url, name).await {
+            Ok(Some(config)) if has_mark(&config) => rest.delete_if_leader(url, name).await,
             Ok(_) => continue,
             Err(failure) => Err(failure),
         };

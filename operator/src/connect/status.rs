@@ -7,6 +7,7 @@ use super::dereference::Live;
 use super::validate::Wanted;
 use super::{names, size};
 use crate::context::Context;
+use crate::user::worker;
 use crate::verdict::Verdict;
 use crate::volumes;
 use crate::workload::{pods_verdict, set_state};
@@ -20,7 +21,7 @@ pub(crate) async fn status(
     let state = set_state(applied);
     let url = names::url(&wanted.name, &wanted.namespace);
     let mut status = ConnectStatus {
-        url: Some(url.clone()),
+        url: Some(worker::public_url(&url, wanted.login.as_ref(), &live.pods)),
         selector: Some(names::labels(&wanted.name).query()),
         replicas: state.replicas,
         ready_replicas: state.ready,
@@ -29,12 +30,13 @@ pub(crate) async fn status(
     };
     let pods: Vec<_> = (0..wanted.replicas).map(|i| names::pod(&wanted.name, i)).collect();
     let failed_check = live.pods.iter().find_map(size::failed_image_check);
+    let failed_check = failed_check.or_else(|| worker::too_old(&live.pods));
     if let Some(verdict) =
         failed_check.or_else(|| pods_verdict("workers", &pods, &live.pods, state))
     {
         return (verdict, status);
     }
-    let verdict = match ctx.connect.worker(&url).await {
+    let verdict = match live.rest(ctx).worker(&url).await {
         Ok(worker) => {
             let verdict = serving(wanted, &worker.version);
             status.version = Some(worker.version);

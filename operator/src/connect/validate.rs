@@ -13,6 +13,7 @@ use super::dereference::Live;
 use super::mounts::{self, Mount};
 use super::{names, size};
 use crate::references::{cluster_serving, cluster_there};
+use crate::user::worker::Login;
 use crate::verdict::Verdict;
 use crate::workload::{Image, live_claims};
 use crate::{claim_owner, properties};
@@ -29,6 +30,8 @@ pub(crate) struct Wanted {
     pub(crate) namespace: String,
     pub(crate) owner: Option<OwnerReference>,
     pub(crate) bootstrap: String,
+    /// `None` on a cluster that asks for none.
+    pub(crate) login: Option<Login>,
     pub(crate) replicas: i32,
     /// Why there is one worker although the spec asks for more.
     pub(crate) stays_alone: Option<Verdict>,
@@ -75,13 +78,16 @@ pub(crate) fn validate(
     config.insert(GRACEFUL_STOP_KEY.to_owned(), GRACEFUL_STOP_MS.to_owned());
     config.extend(spec.config.clone());
     mounts::add_provider(&mut config, &mounts);
-    let image = Image::choose(spec.image.as_deref(), &live.set, default_image);
+    let login = live.login.login(live.set.as_ref());
+    let kept = live.login.image_source(live.set.as_ref());
+    let image = Image::choose(spec.image.as_deref(), kept, default_image);
     let stays_alone = size::refusal(spec.replicas, &image.name, live);
     let replicas = if stays_alone.is_some() { 1 } else { spec.replicas };
     Ok(Wanted {
         namespace: object.namespace().unwrap_or_default(),
         owner: object.controller_owner_ref(&()),
-        bootstrap: cluster.address.clone(),
+        bootstrap: login.as_ref().map_or(&cluster.address, |login| &login.bootstrap).clone(),
+        login,
         replicas,
         stays_alone,
         has_several: replicas > 1 || live.pods.len() > 1,

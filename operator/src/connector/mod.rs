@@ -1,5 +1,6 @@
 //! `Connector`: created, configured, started and stopped through the REST API of its Connect.
 
+mod access;
 mod apply;
 mod auto_restart;
 mod compare;
@@ -8,28 +9,33 @@ mod mark;
 mod operate;
 mod plan;
 mod request;
+mod rights;
 mod send;
 mod status;
 mod stored;
+mod topic_names;
 mod validate;
 mod workers;
 
 use std::time::Duration;
 
+use crds::connect::resource::Connect;
 use crds::connector::resource::Connector;
 use crds::{ConnectorStatus, Reason};
 use kube::ResourceExt as _;
 
 use crate::api::{self, ApiFailure};
-use crate::connect_rest::RestFailure;
+use crate::connect_rest::{ConnectRest, RestFailure};
 use crate::context::Context;
 use crate::drive::{Outcome, reconciled};
 use crate::finalizer;
 use crate::verdict::Verdict;
 
 pub(crate) use self::mark::is_marked;
-use self::plan::Live;
+use self::plan::{Change, Live};
+pub(crate) use self::rights::Needs;
 use self::validate::Wanted;
+pub(crate) use self::workers::runs_on;
 
 reconciled!(Connector, ConnectorStatus, connector);
 
@@ -50,7 +56,7 @@ async fn reconcile(
     let found = dereference::dereference(object, ctx).await?;
     let found = workers::apply(object, found, ctx).await?;
     let (mut verdict, status) = match validate::validate(object, found.as_ref()) {
-        Ok(wanted) => match look_and_act(object, ctx, &wanted).await? {
+        Ok((wanted, connect)) => match look_and_act(object, connect, ctx, &wanted).await? {
             Ok(found) => found,
             Err(failure) => (because(failure), object.status.clone().unwrap_or_default()),
         },
@@ -70,10 +76,12 @@ async fn reconcile(
 /// Looks at the connector, adds or removes the object's finalizer by what is there, acts on its annotations, and makes the next change.
 async fn look_and_act(
     object: &Connector,
+    connect: &Connect,
     ctx: &Context,
     wanted: &Wanted,
 ) -> Result<Result<(Verdict, ConnectorStatus), RestFailure>, ApiFailure> {
-    let live = match apply::look(ctx, wanted).await {
+    let (rest, login) = dereference::workers(connect, ctx).await?;
+    let live = match apply::look(&rest, wanted).await {
         Ok(live) => live,
         Err(failure) => return Ok(Err(failure)),
     };
@@ -83,8 +91,13 @@ async fn look_and_act(
     {
         finalizer::set(&ctx.client, object, needed).await?;
     }
-    let operated = operate::operate(object, ctx, wanted, &live).await?;
-    Ok(carry_out(ctx, wanted, &live).await.map(|(verdict, status)| match (verdict, operated) {
+    let operated = operate::operate(object, ctx, &rest, wanted, &live).await?;
+    let sends_config =
+        matches!(plan::plan(wanted, &live), Some(Change::Create | Change::Reconfigure));
+    if let Some(verdict) = access::waits(object, connect, &login).filter(|_| sends_config) {
+        return Ok(Ok((verdict, status::status(wanted, &live).1)));
+    }
+    Ok(carry_out(&rest, wanted, &live).await.map(|(verdict, status)| match (verdict, operated) {
         (Verdict::Ready(reason, text), Some(Verdict::Ready(_, note))) => {
             (Verdict::Ready(reason, format!("{text}; {note}")), status)
         }
@@ -95,19 +108,19 @@ async fn look_and_act(
 
 /// One order, if one is needed, else the state.
 async fn carry_out(
-    ctx: &Context,
+    rest: &ConnectRest,
     wanted: &Wanted,
     live: &Live,
 ) -> Result<(Verdict, ConnectorStatus), RestFailure> {
     if let Some(change) = plan::plan(wanted, live) {
         tracing::info!(connector = wanted.name, change = change.describe(), "changing a connector");
-        apply::apply(ctx, wanted, &change).await?;
+        apply::apply(rest, wanted, &change).await?;
         let status =
             live.info.as_ref().map(|info| status::copy(info, &wanted.config)).unwrap_or_default();
         return Ok((Verdict::working(Reason::Applying, change.describe()), status));
     }
     if let Some(config) = compare::with_secrets(wanted, live) {
-        ctx.connect.reconfigure(&wanted.url, &wanted.name, &config).await?;
+        rest.reconfigure(&wanted.url, &wanted.name, &config).await?;
     }
     Ok(status::status(wanted, live))
 }
@@ -135,9 +148,10 @@ async fn delete(object: &Connector, ctx: &Context) -> Result<Outcome<ConnectorSt
         let verdict = Verdict::working(Reason::Deleting, why);
         return Ok(Outcome::Found { verdict, status, again: Some(WAIT) });
     }
-    let connect = found.filter(|connect| !api::is_deleted(connect));
-    if let Some(url) = connect.map(|connect| crate::connect::url(&connect.name_any(), &namespace))
-        && let Err(failure) = ctx.connect.delete(&url, &object.name_any()).await
+    if let Some(connect) = found.filter(|connect| !api::is_deleted(connect))
+        && let (rest, _) = dereference::workers(&connect, ctx).await?
+        && let url = crate::connect::url(&connect.name_any(), &namespace)
+        && let Err(failure) = rest.delete(&url, &object.name_any()).await
     {
         let text = format!("the connector could not be deleted from its workers: {failure}");
         let status = object.status.clone().unwrap_or_default();

@@ -12,8 +12,9 @@ use super::request::{self, Situation};
 use super::send::send;
 use super::stored::Stored;
 use super::validate::Wanted;
-use super::{auto_restart, status};
+use super::{access, auto_restart, status};
 use crate::api::ApiFailure;
+use crate::connect_rest::ConnectRest;
 use crate::context::Context;
 use crate::verdict::Verdict;
 
@@ -24,6 +25,7 @@ const MAX_OFFSETS_BYTES: usize = 64 << 10;
 pub(super) async fn operate(
     object: &Connector,
     ctx: &Context,
+    rest: &ConnectRest,
     wanted: &Wanted,
     live: &Live,
 ) -> Result<Option<Verdict>, ApiFailure> {
@@ -34,7 +36,8 @@ pub(super) async fn operate(
     let tasks = live.info.as_ref().and_then(|info| i32::try_from(info.tasks.len()).ok());
     details.task_count = tasks.or(details.task_count).or(Some(0));
     let next = request::next(&stored.annotations, &mut details, situation);
-    let has_failed = is_as_specified && wants_auto_restart(&stored) && has_failed(wanted, live);
+    let may_restart = wants_auto_restart(&stored) || access::was_refused(live);
+    let has_failed = is_as_specified && may_restart && has_failed(wanted, live);
     let restarts = auto_restart::is_due(&mut details.auto_restart, has_failed, Timestamp::now());
     if next.is_some() || restarts {
         if let Err(why) = ctx.may_act(&object.namespace().unwrap_or_default()).await? {
@@ -44,7 +47,7 @@ pub(super) async fn operate(
             return Ok(Some(not_recorded()));
         }
     }
-    if restarts && let Err(failure) = ctx.connect.restart(&wanted.url, &wanted.name, true).await {
+    if restarts && let Err(failure) = rest.restart(&wanted.url, &wanted.name, true).await {
         tracing::warn!(connector = wanted.name, %failure, "failed to restart a failed connector");
     }
     if let Some((kind, call)) = &next
@@ -55,11 +58,11 @@ pub(super) async fn operate(
             annotation = kind.annotation(),
             "sending a request"
         );
-        (record.result, record.message) = send(ctx, wanted, call).await;
+        (record.result, record.message) = send(rest, wanted, call).await;
     }
     let is_suspended = is_as_specified && wanted.state != ConnectorState::Running;
     let unchanged = details.offsets.take().filter(|_| next.is_none());
-    details.offsets = if is_suspended { offsets(ctx, wanted).await.or(unchanged) } else { None };
+    details.offsets = if is_suspended { offsets(rest, wanted).await.or(unchanged) } else { None };
     let is_kept = stored.write(object, ctx, &details).await?;
     let skipped = request::skipped(&stored.annotations, &mut details);
     if !is_kept && skipped.is_some() {
@@ -86,8 +89,8 @@ fn has_failed(wanted: &Wanted, live: &Live) -> bool {
 }
 
 /// The offsets as the status shows them; `None` if the workers do not answer.
-async fn offsets(ctx: &Context, wanted: &Wanted) -> Option<String> {
-    let mut offsets = ctx.connect.offsets(&wanted.url, &wanted.name).await.ok()??;
+async fn offsets(rest: &ConnectRest, wanted: &Wanted) -> Option<String> {
+    let mut offsets = rest.offsets(&wanted.url, &wanted.name).await.ok()??;
     // Another order would be another status.
     offsets.sort_by_cached_key(Value::to_string);
     let text = json!({"offsets": offsets}).to_string();

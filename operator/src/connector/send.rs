@@ -6,8 +6,7 @@ use crds::connector::details::RequestResult;
 
 use super::request::Call;
 use super::validate::Wanted;
-use crate::connect_rest::RestFailure;
-use crate::context::Context;
+use crate::connect_rest::{ConnectRest, RestFailure};
 
 /// Attempts at one change of offsets, all within one pass, in which nothing resumes the connector.
 const OFFSETS_ATTEMPTS: usize = 3;
@@ -18,14 +17,14 @@ const RETRY_DELAY: Duration = Duration::from_secs(2);
 /// What the status says of a request.
 type Outcome = (RequestResult, Option<String>);
 
-pub(super) async fn send(ctx: &Context, wanted: &Wanted, call: &Call) -> Outcome {
+pub(super) async fn send(rest: &ConnectRest, wanted: &Wanted, call: &Call) -> Outcome {
     let Wanted { url, name, .. } = wanted;
     let mut attempts = Attempts::new(call);
     loop {
         let answer = match call {
-            Call::ResetOffsets => ctx.connect.reset_offsets(url, name).await,
-            Call::AlterOffsets(offsets) => ctx.connect.alter_offsets(url, name, offsets).await,
-            Call::Restart => ctx.connect.restart(url, name, false).await,
+            Call::ResetOffsets => rest.reset_offsets(url, name).await,
+            Call::AlterOffsets(offsets) => rest.alter_offsets(url, name, offsets).await,
+            Call::Restart => rest.restart(url, name, false).await,
         };
         if let Some(outcome) = attempts.after(answer) {
             return outcome;

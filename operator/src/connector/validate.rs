@@ -25,7 +25,11 @@ pub(crate) struct Wanted {
     pub(crate) state: ConnectorState,
 }
 
-pub(crate) fn validate(object: &Connector, found: Option<&Connect>) -> Result<Wanted, Verdict> {
+/// Also returns the Connect that runs it.
+pub(crate) fn validate<'a>(
+    object: &Connector,
+    found: Option<&'a Connect>,
+) -> Result<(Wanted, &'a Connect), Verdict> {
     let spec = &object.spec;
     if let Some(key) = spec.config.keys().find(|k| OPERATOR_KEYS.contains(&k.as_str())) {
         let text = format!(
@@ -33,18 +37,20 @@ pub(crate) fn validate(object: &Connector, found: Option<&Connect>) -> Result<Wa
         );
         return Err(Verdict::stalled(Reason::InvalidSpec, text));
     }
-    let connect = serving(object, found)?;
+    let found = serving(object, found)?;
+    let connect = found.name_any();
     let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
     let mut config = spec.config.clone();
     config.insert("name".to_owned(), name.clone());
     config.insert("connector.class".to_owned(), spec.class.clone());
     config.insert("tasks.max".to_owned(), spec.tasks_max.to_string());
     mark::put(&mut config, &namespace, &connect, &name);
-    Ok(Wanted { name, url: connect::url(&connect, &namespace), config, state: spec.state })
+    let url = connect::url(&connect, &namespace);
+    Ok((Wanted { name, url, config, state: spec.state }, found))
 }
 
-/// Name of the Connect, if the Connector may use it and a worker is ready, even if the Connect as a whole is not what its spec asks for.
-fn serving(object: &Connector, found: Option<&Connect>) -> Result<String, Verdict> {
+/// The Connect, if the Connector may use it and a worker is ready, even if the Connect as a whole is not what its spec asks for.
+fn serving<'a>(object: &Connector, found: Option<&'a Connect>) -> Result<&'a Connect, Verdict> {
     let Some(name) = object.connect_name() else {
         let text = "the spec must have either connectRef or workers";
         return Err(Verdict::stalled(Reason::InvalidSpec, text));
@@ -65,7 +71,7 @@ fn serving(object: &Connector, found: Option<&Connect>) -> Result<String, Verdic
     }
     let status = connect.status.as_ref();
     if status.is_some_and(|status| status.ready_replicas > 0) {
-        return Ok(name);
+        return Ok(connect);
     }
     Err(workers::unready(object, connect).unwrap_or_else(|| {
         let reason = status.map(|status| ready_reason(&status.conditions)).unwrap_or_default();

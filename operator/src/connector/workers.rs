@@ -94,6 +94,11 @@ pub(super) fn refusal(object: &Connector, connect: &Connect) -> Option<Verdict> 
     }
 }
 
+/// Whether this Connect is to run the Connector.
+pub(crate) fn runs_on(object: &Connector, connect: &Connect) -> bool {
+    object.connect_name() == connect.metadata.name && refusal(object, connect).is_none()
+}
+
 fn owner(connect: &Connect) -> Option<&OwnerReference> {
     let mut owners = connect.owner_references().iter();
     owners.find(|owner| owner.kind == Connector::KIND && owner.api_version.starts_with(crds::GROUP))

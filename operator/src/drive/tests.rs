@@ -24,6 +24,8 @@ mod storage_class;
 mod topics;
 mod turns;
 mod upgrade;
+mod users;
+mod worker_users;
 mod worker_volumes;
 mod zones;
 

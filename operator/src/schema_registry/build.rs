@@ -55,7 +55,7 @@ pub(super) fn build(wanted: &Wanted) -> Children {
 
 fn template(wanted: &Wanted) -> PodTemplateSpec {
     let args = args(wanted);
-    let pod = PodPlan {
+    let mut pod = PodPlan {
         labels: names::labels(&wanted.name),
         extra_labels: BTreeMap::new(),
         annotations: BTreeMap::new(),
@@ -74,6 +74,9 @@ fn template(wanted: &Wanted) -> PodTemplateSpec {
         apart: true,
         last_words: true,
     };
+    if let Some(login) = &wanted.login {
+        login.add_to(&mut pod);
+    }
     pod.template()
 }
 

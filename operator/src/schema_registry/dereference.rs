@@ -9,6 +9,7 @@ use super::names;
 use crate::api::{self, ApiFailure};
 use crate::context::Context;
 use crate::references::ClusterFound;
+use crate::user::worker::{Found, Kind};
 
 /// What is there.
 #[derive(Debug)]
@@ -16,6 +17,7 @@ pub(super) struct Live {
     pub(super) cluster: Option<ClusterFound>,
     pub(super) set: Option<StatefulSet>,
     pub(super) pods: Vec<Pod>,
+    pub(super) login: Found,
 }
 
 pub(super) async fn dereference(
@@ -24,10 +26,11 @@ pub(super) async fn dereference(
 ) -> Result<Live, ApiFailure> {
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
     let (common, labels) = (names::common(&name), names::labels(&name).query());
-    let (cluster, set, pods) = tokio::try_join!(
+    let (cluster, set, pods, login) = tokio::try_join!(
         ClusterFound::get(ctx, &namespace, &object.spec.cluster_ref.name),
         api::get(&ctx.client, &namespace, &common),
         api::list(&ctx.client, &namespace, &labels),
+        Found::read(ctx, Kind::SchemaRegistry, &namespace, &name, &object.spec.cluster_ref.name),
     )?;
-    Ok(Live { cluster, set, pods })
+    Ok(Live { cluster, set, pods, login })
 }

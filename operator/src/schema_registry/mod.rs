@@ -3,7 +3,8 @@
 mod apply;
 mod build;
 mod dereference;
-mod names;
+pub(crate) mod names;
+mod rights;
 mod status;
 mod validate;
 
@@ -15,6 +16,7 @@ use crate::api::{self, ApiFailure};
 use crate::context::Context;
 use crate::drive::{Outcome, reconciled};
 use crate::stuck_pods;
+use crate::user::worker::{self, Step};
 use crate::verdict::Verdict;
 
 reconciled!(SchemaRegistry, SchemaRegistryStatus, registry);
@@ -34,14 +36,20 @@ async fn reconcile(
         return Ok(Outcome::Gone);
     }
     let live = dereference::dereference(object, ctx).await?;
+    let held_back = |verdict| {
+        let status = object.status.clone().unwrap_or_default();
+        Ok(Outcome::Found { verdict, status, again: Some(WAIT) })
+    };
     let wanted = match validate::validate(object, &live, &ctx.config.image) {
         Ok(wanted) => wanted,
-        Err(verdict) => {
-            let status = object.status.clone().unwrap_or_default();
-            return Ok(Outcome::Found { verdict, status, again: Some(WAIT) });
-        }
+        Err(verdict) => return held_back(verdict),
     };
-    let applied = apply::apply(ctx, &build::build(&wanted)).await?;
+    let children = build::build(&wanted);
+    let step = Step { set: live.set.as_ref(), pods: &live.pods, next: &children.set };
+    if let Err(verdict) = worker::apply(ctx, &live.login, step, rights::of(&wanted.config)).await? {
+        return held_back(verdict);
+    }
+    let applied = apply::apply(ctx, &children).await?;
     stuck_pods::delete(ctx, &wanted.namespace, &[&applied], &live.pods).await?;
     let (verdict, status) = status::status(ctx, &wanted, &live.pods, &applied).await;
     let again = if matches!(verdict, Verdict::Ready(..)) { RESYNC } else { POLL };

@@ -9,7 +9,7 @@ pub(super) fn labels(registry: &str) -> Labels<'_> {
 }
 
 /// StatefulSet, ServiceAccount, PodDisruptionBudget, and the Service of the REST API.
-pub(super) fn common(registry: &str) -> String {
+pub(crate) fn common(registry: &str) -> String {
     service_name(registry)
 }
 
@@ -19,7 +19,7 @@ pub(super) fn pod(registry: &str, ordinal: i32) -> String {
 }
 
 /// Headless Service that names the pods.
-pub(super) fn headless(registry: &str) -> String {
+pub(crate) fn headless(registry: &str) -> String {
     format!("{}-instances", common(registry))
 }
 

@@ -9,6 +9,7 @@ use super::names;
 use super::validate::Wanted;
 use crate::causes::{self, Suspect};
 use crate::context::Context;
+use crate::user::worker;
 use crate::verdict::Verdict;
 use crate::workload::{PodState, pod_state, pods_verdict, set_state};
 
@@ -32,9 +33,10 @@ pub(super) async fn status(
         }
         None => ask_service(ctx, &url, wanted.replicas).await,
     };
+    let verdict = worker::too_old(pods).unwrap_or(verdict);
     let verdict = lost_topic(ctx, wanted, pods).await.unwrap_or(verdict);
     let status = SchemaRegistryStatus {
-        url: Some(url),
+        url: Some(worker::public_url(&url, wanted.login.as_ref(), pods)),
         selector: Some(names::labels(&wanted.name).query()),
         replicas: state.replicas,
         ready_replicas: state.ready,

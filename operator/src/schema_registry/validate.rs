@@ -6,6 +6,7 @@ use kube::{Resource as _, ResourceExt as _};
 
 use super::dereference::Live;
 use crate::references::{cluster_ready, cluster_there};
+use crate::user::worker::Login;
 use crate::verdict::Verdict;
 use crate::workload::Image;
 
@@ -16,6 +17,8 @@ pub(super) struct Wanted {
     pub(super) namespace: String,
     pub(super) owner: Option<OwnerReference>,
     pub(super) bootstrap: String,
+    /// `None` on a cluster that asks for none.
+    pub(super) login: Option<Login>,
     pub(super) replicas: i32,
     pub(super) config: SchemaRegistryConfig,
     pub(super) resources: Option<Resources>,
@@ -34,14 +37,17 @@ pub(super) fn validate(
         None => cluster_ready(object, live.cluster.as_ref(), reference)?,
         Some(_) => cluster_there(object, live.cluster.as_ref(), reference)?,
     };
+    let login = live.login.login(live.set.as_ref());
+    let kept = live.login.image_source(live.set.as_ref());
     Ok(Wanted {
         name: object.name_any(),
         namespace: object.namespace().unwrap_or_default(),
         owner: object.controller_owner_ref(&()),
-        bootstrap: cluster.address.clone(),
+        bootstrap: login.as_ref().map_or(&cluster.address, |login| &login.bootstrap).clone(),
+        login,
         replicas: spec.replicas,
         config: spec.config.clone(),
         resources: spec.resources.clone(),
-        image: Image::choose(spec.image.as_deref(), &live.set, default_image),
+        image: Image::choose(spec.image.as_deref(), kept, default_image),
     })
 }

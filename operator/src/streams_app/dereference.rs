@@ -10,6 +10,7 @@ use crate::api::{self, ApiFailure};
 use crate::context::Context;
 use crate::kafka::KafkaFailure;
 use crate::references::ClusterFound;
+use crate::user::worker::{Found, Kind};
 
 /// What is there.
 #[derive(Debug, Default)]
@@ -22,6 +23,7 @@ pub(crate) struct Live {
     /// Volumes of workers that are or were.
     pub(crate) claims: Vec<PersistentVolumeClaim>,
     pub(crate) topics: Topics,
+    pub(crate) login: Found,
 }
 
 /// What is known of the topics that the application names.
@@ -39,18 +41,19 @@ pub(crate) enum Topics {
 pub(crate) async fn dereference(object: &StreamsApp, ctx: &Context) -> Result<Live, ApiFailure> {
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
     let (common, labels) = (names::common(&name), names::labels(&name).query());
-    let (cluster, set, config, pods, claims) = tokio::try_join!(
+    let (cluster, set, config, pods, claims, login) = tokio::try_join!(
         ClusterFound::get(ctx, &namespace, &object.spec.cluster_ref.name),
         api::get(&ctx.client, &namespace, &common),
         api::get(&ctx.client, &namespace, &common),
         api::list(&ctx.client, &namespace, &labels),
         api::list(&ctx.client, &namespace, &labels),
+        Found::read(ctx, Kind::StreamsApp, &namespace, &name, &object.spec.cluster_ref.name),
     )?;
     let topics = match &cluster {
         Some(cluster) if cluster.serves => topics(object, ctx, &cluster.address).await,
         _ => Topics::There,
     };
-    Ok(Live { cluster, set, config, pods, claims, topics })
+    Ok(Live { cluster, set, config, pods, claims, topics, login })
 }
 
 async fn topics(object: &StreamsApp, ctx: &Context, address: &str) -> Topics {

@@ -4,12 +4,13 @@ mod apply;
 mod build;
 mod dereference;
 mod edit;
-mod names;
+pub(crate) mod names;
 mod notice;
 mod partitions;
 mod probe;
 mod recreate;
 mod reset;
+mod rights;
 mod status;
 mod validate;
 
@@ -27,6 +28,7 @@ use crate::causes::{self, Suspect};
 use crate::context::Context;
 use crate::drive::{Outcome, reconciled};
 use crate::stuck_pods;
+use crate::user::worker::{self, Step};
 use crate::verdict::Verdict;
 
 reconciled!(StreamsApp, StreamsAppStatus, streamsapp);
@@ -46,15 +48,21 @@ async fn reconcile(
         return Ok(Outcome::Gone);
     }
     let live = dereference::dereference(object, ctx).await?;
+    let held_back = |verdict| {
+        let before = object.status.clone().unwrap_or_default();
+        let (verdict, status) = status::held_back(before, &live, verdict);
+        Ok(Outcome::Found { verdict, status, again: Some(WAIT) })
+    };
     let (wanted, notices) = match admit(object, ctx, &live).await? {
         Ok(admitted) => admitted,
-        Err(verdict) => {
-            let before = object.status.clone().unwrap_or_default();
-            let (verdict, status) = status::held_back(before, &live, verdict);
-            return Ok(Outcome::Found { verdict, status, again: Some(WAIT) });
-        }
+        Err(verdict) => return held_back(verdict),
     };
-    let (applied, refused) = apply::apply(ctx, &live, build::build(&wanted)).await?;
+    let children = build::build(&wanted);
+    let step = Step { set: live.set.as_ref(), pods: &live.pods, next: &children.set };
+    if let Err(verdict) = worker::apply(ctx, &live.login, step, rights::of(object)).await? {
+        return held_back(verdict);
+    }
+    let (applied, refused) = apply::apply(ctx, &live, children).await?;
     for notice in notices {
         notice.publish(object, ctx).await;
     }
@@ -64,6 +72,7 @@ async fn reconcile(
     }
     let (verdict, status) = status::status(&wanted, &live, &applied, &workers);
     let verdict = causes::explain(ctx, &wanted.namespace, suspect(&wanted, &live), verdict).await;
+    let verdict = worker::too_old(&live.pods).unwrap_or(verdict);
     let verdict = refused.map_or(verdict, |failure| failure.verdict());
     let again = if matches!(verdict, Verdict::Ready(..)) { RESYNC } else { POLL };
     Ok(Outcome::Found { verdict, status, again: Some(again) })

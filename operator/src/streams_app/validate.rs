@@ -13,13 +13,14 @@ use super::{recreate, reset};
 use crate::config::{AppCheck, AppProblem};
 use crate::hash;
 use crate::references::{awaited, cluster_serving, cluster_there};
+use crate::user::worker::Login;
 use crate::verdict::Verdict;
 use crate::workload::{Image, live_claims};
 
 /// Largest `app.yaml`, in bytes: a ConfigMap takes 1 MiB in all.
 const MAX_APP_BYTES: usize = 900 * 1024;
 /// Fields that the workers do not read: a change of them restarts nothing.
-const OPERATOR_FIELDS: &[&str] = &["replicas", "resources", "storage", "image", "tests"];
+const OPERATOR_FIELDS: &[&str] = &["replicas", "resources", "storage", "image", "tests", "access"];
 
 /// What the application will be. The steps after this one do not read the spec.
 #[derive(Clone, Debug)]
@@ -28,7 +29,9 @@ pub(crate) struct Wanted {
     pub(crate) namespace: String,
     pub(crate) owner: Option<OwnerReference>,
     pub(crate) application_id: String,
+    /// Where the operator asks the brokers, and workers that do not log in.
     pub(crate) bootstrap: String,
+    pub(crate) login: Option<Login>,
     pub(crate) replicas: i32,
     /// `app.yaml`: the object as the worker reads it. JSON is YAML.
     pub(crate) app: String,
@@ -93,6 +96,7 @@ pub(crate) fn validate(
         owner: object.controller_owner_ref(&()),
         application_id: object.application_id().to_owned(),
         bootstrap: cluster.address.clone(),
+        login: live.login.login(live.set.as_ref()),
         replicas: spec.replicas,
         stops_all: recreate::must_stop_all(live, &config_hash, spec.replicas, Timestamp::now()),
         app,
@@ -104,7 +108,11 @@ pub(crate) fn validate(
         registry_secret: spec.schema_registry.as_ref().and_then(|r| r.credentials_secret.clone()),
         storage: spec.storage.clone(),
         resources: spec.resources.clone(),
-        image: Image::choose(spec.image.as_deref(), unedited, default_image),
+        image: Image::choose(
+            spec.image.as_deref(),
+            live.login.image_source(unedited),
+            default_image,
+        ),
         template: live.set.as_ref().and_then(|set| Some(set.spec.as_ref()?.template.clone())),
         claims: live_claims(live.set.as_ref()),
     })

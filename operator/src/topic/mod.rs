@@ -121,7 +121,7 @@ fn outcome(object: &Topic, result: Result<Seen, KafkaFailure>) -> Outcome<TopicS
             Verdict::working(Reason::Unreachable, format!("the broker does not answer: {text}"))
         }
     };
-    let verdict = keep_ready(object, verdict);
+    let verdict = verdict::keep_ready(&status.conditions, object.metadata.generation, verdict);
     let again = match &verdict {
         Verdict::Ready(..) => RESYNC.mul_f64(0.8 + 0.4 * fastrand::f64()),
         Verdict::Working(Reason::Applying, _) => Duration::from_millis(50),
@@ -130,16 +130,4 @@ fn outcome(object: &Topic, result: Result<Seen, KafkaFailure>) -> Outcome<TopicS
         Verdict::Stalled(..) => STALLED,
     };
     Outcome::Found { verdict, status, again: Some(again) }
-}
-
-/// A topic that was as the spec asks does not stop being so because its cluster cannot be asked just now: a
-/// restart of a broker must not turn every topic over.
-fn keep_ready(object: &Topic, verdict: Verdict) -> Verdict {
-    let before = object.status.as_ref().map(|s| s.conditions.as_slice()).unwrap_or_default();
-    let cannot_ask = matches!(verdict.reason(), Reason::Unreachable | Reason::ClusterNotReady);
-    if !cannot_ask || !verdict::is_ready(before, object.metadata.generation) {
-        return verdict;
-    }
-    let ready = before.iter().find(|c| c.type_ == "Ready");
-    Verdict::ready(ready.map(|c| c.message.clone()).unwrap_or_default())
 }

@@ -21,17 +21,24 @@ const GRACE_S: i64 = 30;
 const READY_PATH: &str = "/health";
 /// Answers without a broker, in every release. `/` and `/health` do not, and a restart would not bring a broker back.
 const LIVE_PATH: &str = "/connector-plugins";
+/// The same of workers whose REST API asks for a login.
+const OPEN_LIVE_PATH: &str = "/metrics";
 
 fn template(wanted: &Wanted, properties: &str) -> PodTemplateSpec {
     let config_hash = hash::of([properties]);
     // Going from one worker to several restarts the first anyway.
     let is_current = wanted.has_several
+        || wanted.login.is_some()
         || !workload::keeps_first_template(
             wanted.template.as_ref(),
             &wanted.image.name,
             &config_hash,
         );
-    let live = if is_current { LIVE_PATH } else { READY_PATH };
+    let live = match wanted.login {
+        Some(_) => OPEN_LIVE_PATH,
+        None if is_current => LIVE_PATH,
+        None => READY_PATH,
+    };
     let mut pod = PodPlan {
         labels: names::labels(&wanted.name),
         extra_labels: BTreeMap::new(),
@@ -54,6 +61,9 @@ fn template(wanted: &Wanted, properties: &str) -> PodTemplateSpec {
     for named in &wanted.mounts {
         pod.mounts.push(mount(&named.volume.name, &named.folder, true));
         pod.volumes.push(named.volume.clone());
+    }
+    if let Some(login) = &wanted.login {
+        login.add_to(&mut pod);
     }
     let mut template = pod.template();
     if let Some(pod) = template.spec.as_mut().filter(|_| wanted.has_several) {

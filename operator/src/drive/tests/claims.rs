@@ -146,14 +146,3 @@ async fn a_stateful_set_that_was_orphaned_goes_with_the_cluster_again() {
     assert_eq!(mended["metadata"]["ownerReferences"][0]["uid"], "u-demo");
     assert_eq!(mended["spec"], set["spec"], "and its broker does not restart");
 }
-
-#[tokio::test]
-async fn nobody_has_to_wait_for_a_user() {
-    let (api, ctx) = FakeApi::start().await;
-    let spec = json!({"clusterRef": {"name": "demo"}, "authentication": {"type": "scram-sha-512"}});
-    api.put(&path::<crds::User>("alice"), object("User", "alice", spec));
-    one::<crds::User>(&guard(&api, "alice"), &ctx).await.unwrap();
-    let user = api.get(&path::<crds::User>("alice")).unwrap();
-    assert_eq!(condition(&user, "Stalled"), ("True".to_owned(), "Unsupported".to_owned()));
-    assert_eq!(user["status"]["observedGeneration"], 1);
-}

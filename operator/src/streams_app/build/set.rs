@@ -27,7 +27,7 @@ pub(super) fn stateful_set(wanted: &Wanted) -> StatefulSet {
     let config_hash = wanted.config_hash.clone();
     let mut ports = vec![("admin", ADMIN_PORT)];
     ports.extend(wanted.is_queryable.then_some(("query", QUERY_PORT)));
-    let pod = PodPlan {
+    let mut pod = PodPlan {
         labels,
         extra_labels: BTreeMap::new(),
         annotations: BTreeMap::new(),
@@ -50,6 +50,9 @@ pub(super) fn stateful_set(wanted: &Wanted) -> StatefulSet {
         grace_s: GRACE_S,
         apart: false,
     };
+    if let Some(login) = &wanted.login {
+        login.add_to(&mut pod);
+    }
     let claim = || {
         let meta = ObjectMeta {
             name: Some(VOLUME.to_owned()),
@@ -94,10 +97,11 @@ fn args(wanted: &Wanted) -> Vec<String> {
     } else {
         format!("--app={CONFIG_DIR}/{APP_FILE}")
     };
+    let bootstrap = wanted.login.as_ref().map_or(&wanted.bootstrap, |login| &login.bootstrap);
     let mut args = vec![
         "streams".to_owned(),
         app,
-        format!("--bootstrap={}", wanted.bootstrap),
+        format!("--bootstrap={bootstrap}"),
         format!("--state-dir={DATA_DIR}/state"),
         format!("--admin-listen=0.0.0.0:{ADMIN_PORT}"),
     ];

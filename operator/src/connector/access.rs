@@ -1,0 +1,33 @@
+//! A connector on a protected cluster is created or changed only when its workers have the rights that it needs.
+
+use crds::Reason;
+use crds::connect::resource::Connect;
+use crds::connector::resource::Connector;
+use kube::ResourceExt as _;
+
+use super::plan::Live;
+use super::rights::Needs;
+use crate::user::worker::{self, Found, Kind};
+use crate::verdict::Verdict;
+
+/// How the names of Kafka's errors for a missing right end.
+const REFUSED: &str = "_AUTHORIZATION_FAILED";
+
+/// Why the connector's configuration cannot be sent yet.
+pub(super) fn waits(object: &Connector, connect: &Connect, found: &Found) -> Option<Verdict> {
+    let user = found.user.as_ref().filter(|user| Kind::of_user(user).is_some())?;
+    let needs = Needs::of(object);
+    if let Some(problem) = needs.problem(object, connect) {
+        return Some(Verdict::stalled(Reason::InvalidSpec, problem));
+    }
+    let text = format!("waiting for User {} to get the connector's rights", user.name_any());
+    (!worker::has_rights(user, &needs.rights)).then(|| Verdict::working(Reason::Applying, text))
+}
+
+/// Whether the connector or a task has failed for want of a right, which it may have by now.
+pub(super) fn was_refused(live: &Live) -> bool {
+    live.info.as_ref().is_some_and(|info| {
+        let traces = info.tasks.iter().map(|task| &task.trace).chain([&info.connector.trace]);
+        traces.flatten().any(|trace| trace.contains(REFUSED))
+    })
+}

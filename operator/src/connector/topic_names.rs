@@ -1,0 +1,107 @@
+//! Pure: the topics that a connector's configuration names. Each is a name, a prefix with `*` behind it, or `None` where not even its
+//! beginning is known.
+
+use std::collections::BTreeMap;
+
+type Config = BTreeMap<String, String>;
+type Name = Option<String>;
+
+/// Most names that routers may lead to. Each router can double them.
+const MAX_NAMES: usize = 256;
+
+fn is_legal(c: char) -> bool {
+    c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-')
+}
+
+pub(super) fn list<'a>(config: &'a Config, key: &str) -> impl Iterator<Item = &'a str> + use<'a> {
+    let items = config.get(key).map(String::as_str).unwrap_or_default().split(',');
+    items.map(str::trim).filter(|item| !item.is_empty())
+}
+
+/// A value that is a topic's name, and no reference to a config provider.
+pub(super) fn whole(text: &str) -> Name {
+    text.chars().all(is_legal).then(|| text.to_owned())
+}
+
+/// What a text begins with, up to the first character that no name has.
+fn beginning(text: &str) -> Name {
+    match text.find(|c| !is_legal(c)) {
+        None if !text.is_empty() => Some(text.to_owned()),
+        None | Some(0) => None,
+        Some(end) => Some(format!("{}*", &text[..end])),
+    }
+}
+
+/// One for each alternative.
+pub(super) fn of_regex(regex: &str) -> Vec<Name> {
+    // Flags and quotes change what the characters behind them mean.
+    if regex.replace("(?:", "").contains("(?") || regex.contains("\\Q") {
+        return vec![None];
+    }
+    let (mut names, mut start, mut depth, mut is_escaped) = (Vec::new(), 0, 0, false);
+    for (at, c) in regex.char_indices() {
+        match c {
+            _ if is_escaped => is_escaped = false,
+            '\\' => is_escaped = true,
+            '(' | '[' => depth += 1,
+            ')' | ']' => depth -= 1,
+            '|' if depth == 0 => {
+                names.push(of_alternative(&regex[start..at]));
+                start = at + 1;
+            }
+            _ => {}
+        }
+    }
+    names.push(of_alternative(&regex[start..]));
+    names
+}
+
+fn of_alternative(regex: &str) -> Name {
+    let (mut name, mut chars) = (String::new(), regex.trim_start_matches('^').chars());
+    while let Some(c) = chars.next() {
+        let literal = match c {
+            '\\' => chars.next().filter(|c| matches!(c, '.' | '_' | '-')),
+            c => Some(c).filter(|c| is_legal(*c) && *c != '.'),
+        };
+        if matches!(c, '?' | '*' | '{') {
+            name.pop();
+        }
+        name.push(literal.unwrap_or('*'));
+        if literal.is_none() {
+            break;
+        }
+    }
+    beginning(&name)
+}
+
+/// Where a source writes, before and after each of its routers: a router may leave a record as it is.
+pub(super) fn of_source(config: &Config) -> Vec<Name> {
+    let mut names: Vec<_> =
+        list(config, "topic").chain(list(config, "kafka.topic")).map(whole).collect();
+    match list(config, "topic.prefix").next() {
+        Some(prefix) => names.push(beginning(&format!("{prefix}*"))),
+        None => {
+            let tables = list(config, "table.whitelist");
+            names.extend(tables.filter_map(|table| table.rsplit('.').next()).map(whole));
+        }
+    }
+    for alias in list(config, "transforms") {
+        let value = |key: &str| config.get(&format!("transforms.{alias}.{key}")).map(|v| v.trim());
+        let (format, topic) = match value("type").and_then(|class| class.rsplit('.').next()) {
+            Some("RegexRouter") => (value("replacement").unwrap_or_default(), "$0"),
+            Some("TimestampRouter") => {
+                (value("topic.format").unwrap_or("${topic}-${timestamp}"), "${topic}")
+            }
+            _ => continue,
+        };
+        let route = |name: &Name| beginning(&format.replace(topic, name.as_deref().unwrap_or("*")));
+        let routed: Vec<_> = names.iter().map(route).collect();
+        names.extend(routed);
+        names.sort();
+        names.dedup();
+        if names.len() > MAX_NAMES {
+            return vec![None];
+        }
+    }
+    names
+}

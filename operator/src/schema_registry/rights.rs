@@ -1,0 +1,15 @@
+//! Pure: the rights of a registry's instances on a protected cluster.
+
+use crds::SchemaRegistryConfig;
+use crds::user::AclOperation::{Create, DescribeConfigs, Read, Write};
+use crds::user::AclResourceType::{Group, Topic, TransactionalId};
+
+use crate::user::Rights;
+
+pub(super) fn of(config: &SchemaRegistryConfig) -> Rights {
+    let mut rights = Rights::default();
+    rights.allow(Topic, &config.topic, &[Read, Write, Create, DescribeConfigs]);
+    rights.allow(Group, &config.group_id, &[Read]);
+    rights.allow(TransactionalId, &format!("schema-registry-{}", config.topic), &[Write]);
+    rights
+}

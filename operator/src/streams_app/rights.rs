@@ -1,0 +1,39 @@
+//! Pure: the rights of an application's workers on a protected cluster.
+
+use crds::streams_app::resource::StreamsApp;
+use crds::user::AclOperation::{
+    AlterConfigs, Create, Delete, Describe, DescribeConfigs, Read, Write,
+};
+use crds::user::AclResourceType::{Group, Topic, TransactionalId};
+
+use crate::user::Rights;
+
+/// A worker looks for it to learn whether the brokers can have transactions at all.
+const TRANSACTIONS_TOPIC: &str = "__transaction_state";
+
+pub(super) fn of(object: &StreamsApp) -> Rights {
+    let (spec, id, mut rights) = (&object.spec, object.application_id(), Rights::default());
+    let tables = spec.tables.iter().map(|table| &*table.topic);
+    for topic in spec.sources.iter().map(|source| &*source.topic).chain(tables) {
+        rights.allow(Topic, topic, &[Read, DescribeConfigs]);
+    }
+    for (_, topic) in spec.pipelines.iter().flat_map(|p| &p.to).flat_map(|to| to.topics()) {
+        rights.allow(Topic, topic, &[Write, DescribeConfigs]);
+    }
+    for topic in spec.processing.iter().filter_map(|p| p.dead_letter_topic.as_deref()) {
+        rights.allow(Topic, topic, &[Write, Create, DescribeConfigs]);
+    }
+    // Workers raise the limits of internal topics, and delete records of repartition topics that they have read.
+    let own = format!("{id}-*");
+    rights.allow(Topic, &own, &[Read, Write, Create, Delete, DescribeConfigs, AlterConfigs]);
+    rights.allow(TransactionalId, &own, &[Write]);
+    rights.allow(Topic, TRANSACTIONS_TOPIC, &[Describe]);
+    // They set the group's number of standby replicas.
+    rights.allow(Group, id, &[Read, AlterConfigs]);
+    if spec.has_own_topology() {
+        // For the image's command `reset`.
+        rights.allow(Group, id, &[Delete]);
+    }
+    rights.add_access(spec.access.as_ref());
+    rights
+}

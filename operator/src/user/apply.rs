@@ -1,0 +1,150 @@
+//! Step four: the Secret reaches the API server, and the changes reach the brokers.
+
+use client::ClientSecurity;
+use crds::Reason;
+use crds::user::resource::User;
+use k8s_openapi::api::core::v1::Secret;
+use k8s_openapi::jiff::Timestamp;
+use kube::ResourceExt as _;
+use ring::digest::{SHA256, digest};
+
+use super::brokers::{Brokers, Trial};
+use super::dereference::Live;
+use super::held::{self, Held};
+use super::plan::{self, Account};
+use super::validate::Wanted;
+use super::{files, rights, secret};
+use crate::api::{self, ApiFailure};
+use crate::context::Context;
+use crate::drive::Reconciled as _;
+use crate::fail_point::Moment;
+use crate::kafka::KafkaFailure;
+use crate::verdict::Verdict;
+
+/// Also returns what the Secret holds then, if there is one.
+pub(super) async fn apply(
+    object: &User,
+    wanted: &Wanted<'_>,
+    live: &Live,
+    ctx: &Context,
+) -> Result<(Verdict, Option<Held>), ApiFailure> {
+    if let Some(verdict) = live.secret.as_ref().and_then(|found| secret::refusal(object, found)) {
+        return Ok((verdict, None));
+    }
+    let now = Timestamp::from_second(Timestamp::now().as_second()).unwrap_or_default();
+    let (mut held, bootstrap, problem) = match contents(object, wanted, live, now) {
+        Ok(contents) => contents,
+        Err(verdict) => return Ok((verdict, None)),
+    };
+    let build = |held: &Held, before: Option<&Secret>| {
+        secret::build(object, wanted, held, &bootstrap, before)
+    };
+    // A Secret that is there follows the authority also while no broker answers.
+    let mut stored = None;
+    if let Some(before) = &live.secret {
+        stored = Some(write(ctx, build(&held, Some(before)), Some(before)).await?);
+    }
+    let verdict = match change_cluster(object, wanted, &held, ctx).await {
+        // A new Secret starts pods, so it comes after the brokers have its password.
+        Err(verdict) if stored.is_none() => return Ok((verdict, None)),
+        Ok(verdict) | Err(verdict) => verdict,
+    };
+    let is_rotated = matches!(verdict, Verdict::Ready(..)) && held.publish(object, now);
+    if is_rotated {
+        ctx.fail_points.reach("rotate-password", Moment::After);
+    }
+    if is_rotated || stored.is_none() {
+        write(ctx, build(&held, stored.as_ref()), stored.as_ref()).await?;
+    }
+    Ok((problem.unwrap_or(verdict), Some(held)))
+}
+
+/// What the Secret is to hold, and its address. What cannot be as the spec asks stays as it is, with a verdict that says so: the user's
+/// rights and `ca.crt` must be kept current all the same.
+fn contents(
+    object: &User,
+    wanted: &Wanted<'_>,
+    live: &Live,
+    now: Timestamp,
+) -> Result<(Held, String, Option<Verdict>), Verdict> {
+    let mut problem = None;
+    let before = live.secret.as_ref().and_then(secret::read);
+    let given = live.given_password.as_deref();
+    let held = held::next(object, wanted, before.as_ref(), given, now).or_else(|verdict| {
+        problem = Some(verdict.clone());
+        before.and_then(|held| held.unchanged(wanted, now)).ok_or(verdict)
+    })?;
+    let bootstrap = wanted.bootstrap(object.spec.listener.as_deref()).map(str::to_owned);
+    let bootstrap = bootstrap.or_else(|verdict| {
+        problem = Some(verdict.clone());
+        live.secret.as_ref().and_then(|found| secret::text(found, secret::BOOTSTRAP)).ok_or(verdict)
+    })?;
+    Ok((held, bootstrap, problem))
+}
+
+async fn write(ctx: &Context, next: Secret, before: Option<&Secret>) -> Result<Secret, ApiFailure> {
+    match before {
+        Some(before) if *before == next => Ok(next),
+        Some(_) => api::replace(&ctx.client, User::MANAGER, &next).await,
+        None => api::create(&ctx.client, User::MANAGER, &next).await,
+    }
+}
+
+/// `Ok` if the controller has everything by now, and `Ready` if every broker has it.
+async fn change_cluster(
+    object: &User,
+    wanted: &Wanted<'_>,
+    held: &Held,
+    ctx: &Context,
+) -> Result<Verdict, Verdict> {
+    let account = Account {
+        acls: rights::of_spec(&object.spec, &wanted.principal)?,
+        quotas: plan::quotas(object.spec.quotas.as_ref()),
+        password: wanted.hash.zip(held.password()),
+    };
+    let trial = trial(wanted, &account)?;
+    let brokers = Brokers::of(ctx, wanted.cluster, &wanted.principal).await.map_err(because)?;
+    let seen = brokers.look(trial.as_ref()).await.map_err(because)?;
+    let changes = plan::plan(&account, &seen);
+    let is_rotating = held.password().is_some_and(|password| password.next.is_some());
+    let salt = digest(&SHA256, object.uid().unwrap_or_default().as_bytes());
+    for (index, change) in changes.iter().enumerate() {
+        if is_rotating {
+            let moment = if index == 0 { Moment::Before } else { Moment::Within };
+            ctx.fail_points.reach("rotate-password", moment);
+        }
+        brokers.change(change, salt.as_ref()).await.map_err(because)?;
+    }
+    Ok(match seen.silent {
+        Some(why) if changes.is_empty() || !seen.accepts_password => {
+            because(KafkaFailure::Later(why))
+        }
+        None if changes.is_empty() => {
+            Verdict::ready(format!("clients log in with Secret {}", object.name_any()))
+        }
+        _ => Verdict::working(Reason::Applying, "waiting for all brokers to know the user"),
+    })
+}
+
+fn trial(wanted: &Wanted<'_>, account: &Account<'_>) -> Result<Option<Trial>, Verdict> {
+    let Some((hash, password)) = account.password else { return Ok(None) };
+    let (trusted, user) = (wanted.authority.trusted_pem(), wanted.principal.name());
+    let keys = files::with_password(trusted, hash, user, password.newest());
+    let port = wanted.bootstrap(None)?.rsplit(':').next().and_then(|port| port.parse().ok());
+    match (ClientSecurity::from_properties(&keys), port) {
+        (Ok(security), Some(port)) => Ok(Some(Trial { security, port })),
+        _ => {
+            let text = "no login can be tried with the cluster's certificates and address";
+            Err(Verdict::working(Reason::ClusterNotReady, text))
+        }
+    }
+}
+
+fn because(failure: KafkaFailure) -> Verdict {
+    match failure {
+        KafkaFailure::Refused(text) => Verdict::stalled(Reason::BrokerRefused, text),
+        KafkaFailure::Later(text) => {
+            Verdict::working(Reason::Unreachable, format!("the brokers do not answer: {text}"))
+        }
+    }
+}

@@ -1,0 +1,143 @@
+//! What the brokers have of a principal, and the orders that change it.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use client::{Admin, ClientSecurity, Node};
+use crds::cluster::resource::Cluster;
+use futures_util::future::join_all;
+use kube::ResourceExt as _;
+use security::Principal;
+use security::acl::AclFilter;
+use security::sasl::scram::{DEFAULT_ITERATIONS, PREVIOUS};
+use tokio::net::TcpStream;
+use transport::ConnectError;
+
+use super::plan::{Change, Seen, Slot};
+use crate::context::Context;
+use crate::kafka::{KafkaFailure, within};
+
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(5);
+/// Most ACLs in one request.
+const ACLS_AT_ONCE: usize = 1000;
+
+/// One principal in one cluster.
+pub(super) struct Brokers<'a> {
+    admin: Admin,
+    principal: &'a Principal,
+}
+
+/// A login with a user's newest password: brokers show no other way whether they have it.
+pub(super) struct Trial {
+    pub(super) security: ClientSecurity,
+    /// Of the listener for passwords, on every broker's host.
+    pub(super) port: u16,
+}
+
+impl<'a> Brokers<'a> {
+    pub(super) async fn of(
+        ctx: &Context,
+        cluster: &Cluster,
+        principal: &'a Principal,
+    ) -> Result<Self, KafkaFailure> {
+        let (namespace, name) = (cluster.namespace().unwrap_or_default(), cluster.name_any());
+        let address = ctx.kafka.prepare(&ctx.client, &namespace, &name).await;
+        let address = address.map_err(|failure| KafkaFailure::Later(failure.describe()))?;
+        Ok(Self { admin: ctx.kafka.admin(&address), principal })
+    }
+
+    pub(super) async fn look(&self, trial: Option<&Trial>) -> Result<Seen, KafkaFailure> {
+        let (newest, previous) = (self.name(Slot::Newest), self.name(Slot::Previous));
+        let names = [newest.as_str(), &previous];
+        let (cluster, credentials, quotas) = tokio::try_join!(
+            within(self.admin.describe_cluster()),
+            within(self.admin.describe_scram_credentials(&names)),
+            within(self.admin.user_quotas(&newest)),
+        )?;
+        let mut seen = Seen { quotas, ..Seen::default() };
+        for (name, hashes) in credentials {
+            let slot = if name == newest { Slot::Newest } else { Slot::Previous };
+            seen.credentials.extend(hashes.into_keys().map(|hash| (slot, hash)));
+        }
+        let filter = AclFilter::of_principal(self.principal);
+        let ask = |broker: &Node| within(self.admin.describe_acls_at(broker.id, &filter));
+        let answers = join_all(cluster.brokers.iter().map(ask)).await;
+        for (broker, answer) in cluster.brokers.iter().zip(answers) {
+            match answer {
+                Ok(acls) => seen.acls.push(BTreeSet::from_iter(acls)),
+                Err(KafkaFailure::Later(why)) => seen.silent = Some(silent(broker, &why)),
+                Err(refused) => return Err(refused),
+            }
+        }
+        if seen.acls.is_empty() {
+            return Err(KafkaFailure::Later(seen.silent.unwrap_or_else(|| "none runs".to_owned())));
+        }
+        if let Some(trial) = trial.filter(|_| seen.has(Slot::Newest)) {
+            let logins = join_all(cluster.brokers.iter().map(|broker| trial.at(broker))).await;
+            seen.accepts_password = logins.contains(&Ok(true)) && !logins.contains(&Ok(false));
+            seen.silent = seen.silent.or(logins.into_iter().find_map(Result::err));
+        }
+        Ok(seen)
+    }
+
+    /// Both credentials of a user must have the same `salt`.
+    pub(super) async fn change(
+        &self,
+        change: &Change<'_>,
+        salt: &[u8],
+    ) -> Result<(), KafkaFailure> {
+        let admin = &self.admin;
+        match change {
+            Change::CreateAcls(acls) => {
+                for acls in acls.chunks(ACLS_AT_ONCE) {
+                    within(admin.create_acls(acls)).await?;
+                }
+                Ok(())
+            }
+            Change::DeleteAcls(acls) => {
+                for acls in acls.chunks(ACLS_AT_ONCE) {
+                    let filters: Vec<_> = acls.iter().map(AclFilter::exactly).collect();
+                    within(admin.delete_acls(&filters)).await?;
+                }
+                Ok(())
+            }
+            Change::SetQuotas(values) => {
+                within(admin.set_user_quotas(self.principal.name(), values)).await
+            }
+            Change::SetPassword(slot, hash, password) => {
+                let (name, iterations) = (self.name(*slot), DEFAULT_ITERATIONS);
+                within(admin.upsert_scram_credential(&name, *hash, iterations, salt, password))
+                    .await
+            }
+            Change::DeletePassword(slot, hash) => {
+                within(admin.delete_scram_credential(&self.name(*slot), *hash)).await
+            }
+        }
+    }
+
+    fn name(&self, slot: Slot) -> String {
+        let end = if slot == Slot::Previous { PREVIOUS } else { "" };
+        format!("{}{end}", self.principal.name())
+    }
+}
+
+impl Trial {
+    /// Whether the broker accepts the password, or why it does not say.
+    async fn at(&self, broker: &Node) -> Result<bool, String> {
+        let login = async {
+            let tcp = TcpStream::connect((broker.host.as_str(), self.port)).await;
+            match self.security.secure(tcp.map_err(|e| e.to_string())?, &broker.host).await {
+                Ok(_) => Ok(true),
+                Err(ConnectError::Login { .. }) => Ok(false),
+                Err(error) => Err(error.to_string()),
+            }
+        };
+        let answer = tokio::time::timeout(LOGIN_TIMEOUT, login).await;
+        let answer = answer.unwrap_or_else(|_| Err("a login takes too long".to_owned()));
+        answer.map_err(|why| silent(broker, &why))
+    }
+}
+
+fn silent(broker: &Node, why: &str) -> String {
+    format!("broker {}: {why}", broker.id)
+}

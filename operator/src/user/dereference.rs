@@ -1,0 +1,68 @@
+//! Step one: the cluster, its authority, the user's Secret, and the Secret that has its password.
+
+use crds::cluster::resource::Cluster;
+use crds::user::resource::User;
+use k8s_openapi::api::core::v1::Secret;
+use kube::ResourceExt as _;
+
+use super::secret;
+use crate::api::{self, ApiFailure};
+use crate::context::Context;
+use crate::pki::authority::{Authority, TRUSTED_KEY};
+
+/// What is there.
+#[derive(Default)]
+pub(super) struct Live {
+    /// Whether the Cluster is in a namespace that this operator does not watch.
+    pub(super) is_out_of_reach: bool,
+    pub(super) cluster: Option<Cluster>,
+    pub(super) authority: Option<Authority>,
+    /// The Secret of the User's name, whoever owns it.
+    pub(super) secret: Option<Secret>,
+    /// What the Secret that `passwordSecret` names has for a password.
+    pub(super) given_password: Option<String>,
+    pub(super) trust: Trust,
+}
+
+/// Who has signed the certificate of the user's listener.
+#[derive(Default)]
+pub(super) enum Trust {
+    #[default]
+    Authority,
+    /// The `ca.crt` of the listener's own Secret.
+    Other(String),
+    /// That Secret has none.
+    Public,
+}
+
+/// The namespace of a User's Cluster.
+pub(crate) fn cluster_namespace(object: &User) -> String {
+    object.spec.cluster_ref.namespace.clone().or_else(|| object.namespace()).unwrap_or_default()
+}
+
+pub(super) async fn dereference(object: &User, ctx: &Context) -> Result<Live, ApiFailure> {
+    let (client, namespace) = (&ctx.client, object.namespace().unwrap_or_default());
+    let (home, cluster_name) = (cluster_namespace(object), &object.spec.cluster_ref.name);
+    let is_out_of_reach = ctx.config.namespace.as_ref().is_some_and(|only| *only != home);
+    let mut live = Live { is_out_of_reach, ..Live::default() };
+    if !is_out_of_reach {
+        live.cluster = api::get(client, &home, cluster_name).await?;
+    }
+    live.secret = api::get(client, &namespace, &object.name_any()).await?;
+    if live.cluster.is_none() || api::is_deleted(object) {
+        return Ok(live);
+    }
+    live.authority = Authority::load(client, &home, cluster_name).await?;
+    if let Some(name) = &object.spec.authentication.password_secret {
+        let given = api::get::<Secret>(client, &namespace, name).await?;
+        live.given_password = given.and_then(|given| secret::text(&given, secret::PASSWORD));
+    }
+    let mut listeners = live.cluster.iter().flat_map(|cluster| &cluster.spec.listeners);
+    let listener = listeners.find(|listener| Some(&listener.name) == object.spec.listener.as_ref());
+    if let Some(name) = listener.and_then(|listener| listener.certificate_secret.clone()) {
+        let own = api::get::<Secret>(client, &home, &name).await?;
+        let trusted = own.and_then(|own| secret::text(&own, TRUSTED_KEY));
+        live.trust = trusted.filter(|pem| !pem.is_empty()).map_or(Trust::Public, Trust::Other);
+    }
+    Ok(live)
+}

@@ -1,0 +1,154 @@
+//! Pure: the keys of a user's Secret, each in the form in which some client wants it.
+
+use std::collections::BTreeMap;
+
+use crds::user::resource::User;
+use security::Principal;
+use security::sasl::scram::Hash;
+use transport::Properties;
+
+use super::dereference::Trust;
+use super::held::Proof;
+use super::secret::{BOOTSTRAP, PASSWORD};
+use super::validate::{SCRAM_LISTENER, Wanted};
+use super::worker::Kind;
+use crate::kafka::{OPERATOR_NAME, client_properties};
+use crate::pki::authority::{CERTIFICATE_KEY, PRIVATE_KEY, TRUSTED_KEY};
+use crate::properties;
+
+/// Where files that name other files expect the Secret to be mounted.
+pub(super) const FOLDER: &str = "/etc/vltava-user";
+/// The `--command-config` of the operator's workers. It names files, which workers read again when they change.
+pub(super) const WORKER_FILE: &str = "worker.properties";
+/// Key and certificate in one file, as Kafka wants a key store in PEM.
+const KEY_STORE: &str = "keystore.pem";
+
+/// The principal of a certificate is its common name.
+const MAPPING_RULE: &str = "RULE:^CN=(.*)$/$1/,DEFAULT";
+
+const PROTOCOL: &str = "security.protocol";
+const MECHANISM: &str = "sasl.mechanism";
+const JAAS: &str = "sasl.jaas.config";
+
+type Files = BTreeMap<&'static str, String>;
+
+pub(super) fn of(object: &User, wanted: &Wanted<'_>, proof: &Proof, bootstrap: &str) -> Files {
+    let other = if let Trust::Other(pem) = wanted.trust { pem.as_str() } else { "" };
+    let trusted = [wanted.authority.trusted_pem(), other].concat();
+    let (user, trusted) = (wanted.principal.name(), trusted.as_str());
+    let mut files = Files::new();
+    let mut put = |keys: &[&'static str], value: &str| {
+        files.extend(keys.iter().map(|key| (*key, value.to_owned())));
+    };
+    let (mut java, mut librdkafka) = match proof {
+        Proof::Password(password) => {
+            let (hash, password) = (wanted.hash.unwrap_or(Hash::Sha512), &*password.current);
+            let mechanism = hash.mechanism().name();
+            put(&["username", "user"], user);
+            put(&[PASSWORD], password);
+            put(&[PROTOCOL, "securityProtocol"], "SASL_SSL");
+            put(&[MECHANISM, "saslMechanism"], mechanism);
+            put(&[JAAS], &jaas(user, password));
+            let own = [
+                (PROTOCOL, "SASL_SSL"),
+                (MECHANISM, mechanism),
+                ("sasl.username", user),
+                ("sasl.password", password),
+            ];
+            (with_password(trusted, hash, user, password), pairs(&own))
+        }
+        Proof::Certificate(issued) => {
+            put(&[CERTIFICATE_KEY], &issued.certificate_pem);
+            put(&[PRIVATE_KEY], &issued.key_pem);
+            put(&[KEY_STORE], &format!("{}{}", issued.key_pem, issued.certificate_pem));
+            put(&[PROTOCOL, "securityProtocol"], "SSL");
+            if Kind::of_user(object).is_some() {
+                put(&[WORKER_FILE], &for_java(&of_worker(wanted)));
+            }
+            let own = [
+                (PROTOCOL, "SSL"),
+                ("ssl.certificate.location", &path(CERTIFICATE_KEY)),
+                ("ssl.key.location", &path(PRIVATE_KEY)),
+            ];
+            (client_properties(issued, trusted), pairs(&own))
+        }
+    };
+    if matches!(wanted.trust, Trust::Public) {
+        java.retain(|key, _| !key.starts_with("ssl.truststore."));
+    } else {
+        librdkafka.insert("ssl.ca.location".to_owned(), path(TRUSTED_KEY));
+    }
+    put(&[BOOTSTRAP, "bootstrap-servers", "bootstrapServers"], bootstrap);
+    put(&[TRUSTED_KEY], trusted);
+    put(&["type"], "kafka");
+    put(&["provider"], "vltava");
+    files.extend(configurations(java, librdkafka, bootstrap));
+    files
+}
+
+/// The files of Java clients, of Spring and of librdkafka, from their keys for the login.
+fn configurations(mut java: Properties, mut librdkafka: Properties, bootstrap: &str) -> Files {
+    let prefixed = |(key, value): (&String, &String)| {
+        (format!("spring.kafka.properties.{key}"), value.clone())
+    };
+    let mut spring: Properties = java.iter().map(prefixed).collect();
+    spring.insert("spring.kafka.bootstrap-servers".to_owned(), bootstrap.to_owned());
+    java.insert(BOOTSTRAP.to_owned(), bootstrap.to_owned());
+    librdkafka.insert(BOOTSTRAP.to_owned(), bootstrap.to_owned());
+    let line = |(key, value): (&String, &String)| format!("{key}={value}\n");
+    Files::from([
+        ("client.properties", for_java(&java)),
+        ("spring.properties", for_java(&spring)),
+        ("librdkafka.properties", librdkafka.iter().map(line).collect()),
+    ])
+}
+
+/// Kafka's keys for a login with a password.
+pub(super) fn with_password(trusted: &str, hash: Hash, user: &str, password: &str) -> Properties {
+    pairs(&[
+        (PROTOCOL, "SASL_SSL"),
+        (MECHANISM, hash.mechanism().name()),
+        (JAAS, &jaas(user, password)),
+        ("ssl.truststore.type", "PEM"),
+        ("ssl.truststore.certificates", trusted),
+    ])
+}
+
+fn of_worker(wanted: &Wanted<'_>) -> Properties {
+    let scram = wanted.security.listeners.iter().find(|listener| listener.name == SCRAM_LISTENER);
+    let mut all = pairs(&[
+        (PROTOCOL, "SSL"),
+        ("ssl.keystore.type", "PEM"),
+        ("ssl.keystore.location", &path(KEY_STORE)),
+        ("ssl.truststore.type", "PEM"),
+        ("ssl.truststore.location", &path(TRUSTED_KEY)),
+        ("ssl.principal.mapping.rules", MAPPING_RULE),
+        ("rest.authentication", "cluster"),
+        ("rest.super.users", Principal::user(OPERATOR_NAME).as_str()),
+    ]);
+    all.extend(scram.map(|l| ("rest.sasl.bootstrap.servers".to_owned(), l.bootstrap.clone())));
+    all
+}
+
+fn jaas(user: &str, password: &str) -> String {
+    let password = password.replace('\\', "\\\\").replace('"', "\\\"");
+    format!(
+        "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"{user}\" password=\"{password}\";"
+    )
+}
+
+/// A properties file in which the line breaks of PEM are escaped.
+fn for_java(all: &Properties) -> String {
+    let line = |(key, value): (&String, &String)| {
+        format!("{key}={}\n", properties::escaped(value).replace('\n', "\\n").replace('\r', ""))
+    };
+    all.iter().map(line).collect()
+}
+
+fn path(key: &str) -> String {
+    format!("{FOLDER}/{key}")
+}
+
+fn pairs(all: &[(&str, &str)]) -> Properties {
+    all.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect()
+}

@@ -1,0 +1,110 @@
+//! Step three, pure: the changes that give a principal exactly what it should have. Those that give come before those that take.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crds::user::Quotas;
+use security::acl::{Acl, Permission};
+use security::sasl::scram::Hash;
+
+use super::password::{Password, Previous};
+
+/// What the cluster should have of a principal. The default is nothing.
+#[derive(Default)]
+pub(super) struct Account<'a> {
+    pub(super) acls: BTreeSet<Acl>,
+    pub(super) quotas: BTreeMap<String, f64>,
+    pub(super) password: Option<(Hash, &'a Password)>,
+}
+
+/// What it has.
+#[derive(Debug, Default)]
+pub(super) struct Seen {
+    /// As each broker that answers knows them.
+    pub(super) acls: Vec<BTreeSet<Acl>>,
+    pub(super) quotas: BTreeMap<String, f64>,
+    pub(super) credentials: BTreeSet<(Slot, Hash)>,
+    /// Whether the newest password is accepted by a broker and refused by none.
+    pub(super) accepts_password: bool,
+    /// A broker that could not be asked, and why.
+    pub(super) silent: Option<String>,
+}
+
+impl Seen {
+    pub(super) fn has(&self, slot: Slot) -> bool {
+        self.credentials.iter().any(|(known, _)| *known == slot)
+    }
+}
+
+/// Which of a user's two credentials.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Slot {
+    Previous,
+    Newest,
+}
+
+/// One order to the brokers.
+pub(super) enum Change<'a> {
+    CreateAcls(Vec<Acl>),
+    /// `None` takes a quota away.
+    SetQuotas(BTreeMap<String, Option<f64>>),
+    SetPassword(Slot, Hash, &'a str),
+    DeletePassword(Slot, Hash),
+    DeleteAcls(Vec<Acl>),
+}
+
+pub(super) fn quotas(spec: Option<&Quotas>) -> BTreeMap<String, f64> {
+    let Some(spec) = spec else { return BTreeMap::new() };
+    let all = [
+        ("producer_byte_rate", spec.producer_byte_rate),
+        ("consumer_byte_rate", spec.consumer_byte_rate),
+        ("request_percentage", spec.request_percentage),
+        ("controller_mutation_rate", spec.controller_mutation_rate),
+    ];
+    all.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value? as f64))).collect()
+}
+
+/// A broker that accepts a new password has the ACLs and quotas too, as they come before it.
+pub(super) fn plan<'a>(wanted: &Account<'a>, seen: &Seen) -> Vec<Change<'a>> {
+    let mut changes = Vec::new();
+    let is_missing = |acl: &&Acl| seen.acls.iter().any(|known| !known.contains(*acl));
+    let mut missing: Vec<_> = wanted.acls.iter().filter(is_missing).cloned().collect();
+    // At no moment is a rule that allows there without the rule that limits it.
+    missing.sort_by_key(|acl| acl.permission == Permission::Allow);
+    changes.extend((!missing.is_empty()).then_some(Change::CreateAcls(missing)));
+    if wanted.quotas != seen.quotas {
+        let keys = wanted.quotas.keys().chain(seen.quotas.keys());
+        let values = keys.map(|key| (key.clone(), wanted.quotas.get(key).copied()));
+        changes.push(Change::SetQuotas(values.collect()));
+    }
+    changes.extend(passwords(wanted.password, seen));
+    let known: BTreeSet<_> = seen.acls.iter().flatten().collect();
+    let mut extra: Vec<_> =
+        known.into_iter().filter(|acl| !wanted.acls.contains(*acl)).cloned().collect();
+    extra.sort_by_key(|acl| acl.permission == Permission::Deny);
+    changes.extend((!extra.is_empty()).then_some(Change::DeleteAcls(extra)));
+    changes
+}
+
+fn passwords<'a>(wanted: Option<(Hash, &'a Password)>, seen: &Seen) -> Vec<Change<'a>> {
+    let (mut changes, mut kept) = (Vec::new(), Vec::new());
+    if let Some((hash, password)) = wanted {
+        kept.push((Slot::Newest, hash));
+        if password.previous() != Previous::Nothing {
+            kept.push((Slot::Previous, hash));
+        }
+        // A login does not show which of the two credentials has accepted it, so the one that stays is set before the other goes.
+        let loses_previous = password.previous() == Previous::Nothing && seen.has(Slot::Previous);
+        if !seen.accepts_password || loses_previous {
+            if let Previous::This(previous) = password.previous() {
+                changes.push(Change::SetPassword(Slot::Previous, hash, previous));
+            }
+            changes.push(Change::SetPassword(Slot::Newest, hash, password.newest()));
+        }
+    }
+    let extra = seen.credentials.iter().filter(|credential| !kept.contains(credential));
+    changes.extend(extra.map(|(slot, hash)| Change::DeletePassword(*slot, *hash)));
+    changes
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,62 @@
+use k8s_openapi::jiff::Timestamp;
+use security::Principal;
+use security::acl::{Operation, ResourceType};
+
+use super::*;
+
+const HASH: Hash = Hash::Sha512;
+
+#[test]
+fn what_one_broker_lacks_is_created_before_anything_is_deleted() {
+    let alice = Principal::user("alice");
+    let acl = |topic| Acl::allow(&alice, Operation::Read, ResourceType::Topic, topic);
+    let wanted = Account { acls: [acl("new")].into(), ..Account::default() };
+    let seen = Seen { acls: vec![[acl("new")].into(), [acl("old")].into()], ..Seen::default() };
+    let changes = plan(&wanted, &seen);
+    let [Change::CreateAcls(created), Change::DeleteAcls(deleted)] = changes.as_slice() else {
+        panic!("other changes");
+    };
+    assert_eq!((created, deleted), (&vec![acl("new")], &vec![acl("old")]));
+    assert!(plan(&wanted, &Seen { acls: vec![wanted.acls.clone(); 2], ..seen }).is_empty());
+}
+
+/// A pass that ends after `steps` orders. Returns whether it had nothing to do.
+fn pass(password: &Password, brokers: &mut BTreeMap<Slot, String>, steps: usize) -> bool {
+    let seen = Seen {
+        credentials: brokers.keys().map(|slot| (*slot, HASH)).collect(),
+        accepts_password: brokers.values().any(|known| known == password.newest()),
+        ..Seen::default()
+    };
+    let changes = passwords(Some((HASH, password)), &seen);
+    for change in changes.iter().take(steps) {
+        match change {
+            Change::SetPassword(slot, _, text) => brokers.insert(*slot, (*text).to_owned()),
+            Change::DeletePassword(slot, _) => brokers.remove(slot),
+            _ => panic!("no change of a password"),
+        };
+    }
+    changes.is_empty()
+}
+
+#[test]
+fn the_password_of_the_secret_works_wherever_the_operator_ends() {
+    for seed in 0..200 {
+        let mut random = fastrand::Rng::with_seed(seed);
+        let mut password = Password::new("0".to_owned());
+        let mut brokers = BTreeMap::from([(Slot::Newest, "0".to_owned())]);
+        for second in 1..60 {
+            let at = |second| Timestamp::from_second(second).unwrap();
+            password.end_overlap(at(second));
+            if second < 40 && random.u8(..6) == 0 {
+                // Also back to a password that it has had.
+                password.change_to(&random.u8(..3).to_string());
+            }
+            let steps = if second < 40 { random.usize(..3) } else { 9 };
+            if pass(&password, &mut brokers, steps) && steps > 0 {
+                password.publish(at(second + 3));
+            }
+            assert!(brokers.values().any(|known| *known == password.current), "seed {seed}");
+        }
+        assert_eq!(brokers, BTreeMap::from([(Slot::Newest, password.current)]), "seed {seed}");
+    }
+}

@@ -1,0 +1,74 @@
+//! Takes away what a User has got. It has the finalizer from before it gets anything until it has nothing.
+
+use crds::Reason;
+use crds::user::resource::User;
+use kube::ResourceExt as _;
+
+use super::brokers::Brokers;
+use super::dereference::Live;
+use super::plan::{self, Account};
+use super::{secret, validate, worker};
+use crate::api::{self, ApiFailure};
+use crate::context::Context;
+use crate::finalizer;
+use crate::kafka::KafkaFailure;
+use crate::verdict::Verdict;
+
+/// For a User that is being deleted. Returns what it waits for.
+pub(super) async fn deleted(
+    object: &User,
+    live: &Live,
+    ctx: &Context,
+) -> Result<Option<Verdict>, ApiFailure> {
+    if finalizer::has(object) && worker::is_still_needed(object, ctx).await? {
+        return Ok(Some(waits("its workers stop first, and commit their offsets")));
+    }
+    withdrawn(object, live, ctx).await
+}
+
+/// For a User that the cluster may not have any more. Returns what it waits for.
+pub(super) async fn withdrawn(
+    object: &User,
+    live: &Live,
+    ctx: &Context,
+) -> Result<Option<Verdict>, ApiFailure> {
+    if !finalizer::has(object) {
+        return Ok(None);
+    }
+    // Brokers that ask for no login manage no ACLs.
+    let cluster = live.cluster.as_ref().filter(|cluster| {
+        let is_open = validate::security_of(cluster).is_none() && validate::stays_open(cluster);
+        !api::is_deleted(*cluster) && !is_open
+    });
+    if let Some(cluster) = cluster {
+        if let Err(why) = ctx.may_act(&object.namespace().unwrap_or_default()).await? {
+            return Ok(Some(waits(&why)));
+        }
+        let principal = validate::principal(object);
+        let emptied = async { empty(&Brokers::of(ctx, cluster, &principal).await?).await };
+        match emptied.await {
+            Ok(true) => {}
+            Ok(false) => return Ok(Some(waits("waiting for all brokers to forget the user"))),
+            Err(failure) => return Ok(Some(waits(&failure.to_string()))),
+        }
+    }
+    let own = live.secret.as_ref().filter(|found| secret::refusal(object, found).is_none());
+    if let Some(own) = own {
+        api::delete(&ctx.client, own).await?;
+    }
+    finalizer::set(&ctx.client, object, false).await?;
+    Ok(None)
+}
+
+/// Returns whether the brokers had nothing of the principal any more.
+async fn empty(brokers: &Brokers<'_>) -> Result<bool, KafkaFailure> {
+    let changes = plan::plan(&Account::default(), &brokers.look(None).await?);
+    for change in &changes {
+        brokers.change(change, &[]).await?;
+    }
+    Ok(changes.is_empty())
+}
+
+fn waits(why: &str) -> Verdict {
+    Verdict::working(Reason::Deleting, format!("revoking its password and rights: {why}"))
+}

@@ -1,0 +1,148 @@
+//! Pure: rights in short form, as entries of `spec.acls`, and as the brokers keep them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crds::Reason;
+use crds::user::AclOperation::{self, Create, Delete, DescribeConfigs, Read, Write};
+use crds::user::AclResourceType::{self, Group, Topic, TransactionalId};
+use crds::user::access::Access;
+use crds::user::resource::UserSpec;
+use crds::user::{Acl, AclPermission, AclResource, PatternType};
+use security::Principal;
+use security::acl::{self as kafka, CLUSTER, Operation, Permission, ResourceType, WILDCARD};
+
+use crate::verdict::Verdict;
+
+/// Longest name in an entry of `spec.acls`.
+const MAX_NAME_BYTES: usize = 249;
+
+/// Operations that are allowed on resources. A `*` at the end of a name makes it a prefix.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Rights(BTreeSet<(AclResourceType, String, AclOperation)>);
+
+impl Rights {
+    /// Adds rights. A name that no resource can have gets none, so that it cannot make a User invalid.
+    pub(crate) fn allow(&mut self, of: AclResourceType, name: &str, operations: &[AclOperation]) {
+        if !name.is_empty() && name.trim_end_matches('*').len() <= MAX_NAME_BYTES {
+            self.0.extend(operations.iter().map(|operation| (of, name.to_owned(), *operation)));
+        }
+    }
+
+    /// Adds what a field `access` gives.
+    pub(crate) fn add_access(&mut self, access: Option<&Access>) {
+        let Some(access) = access else { return };
+        for topic in &access.reads {
+            self.allow(Topic, topic, &[Read, DescribeConfigs]);
+        }
+        for topic in &access.writes {
+            self.allow(Topic, topic, &[Write, Create, DescribeConfigs]);
+        }
+        for group in &access.groups {
+            self.allow(Group, group, &[Read, Delete]);
+        }
+    }
+
+    pub(crate) fn add(&mut self, other: &Self) {
+        self.0.extend(other.0.iter().cloned());
+    }
+
+    pub(crate) fn contains(&self, other: &Self) -> bool {
+        self.0.is_superset(&other.0)
+    }
+
+    /// Those that `other` has too.
+    pub(crate) fn within(&self, other: &Self) -> Self {
+        Self(&self.0 & &other.0)
+    }
+
+    /// As entries of `spec.acls`, one for each resource.
+    pub(crate) fn entries(&self) -> Vec<Acl> {
+        let mut resources = BTreeMap::<_, Vec<_>>::new();
+        for (of, name, operation) in &self.0 {
+            resources.entry((*of, name.as_str())).or_default().push(*operation);
+        }
+        let entry = |((type_, name), operations): ((_, &str), _)| {
+            let (name, pattern_type) = match name.strip_suffix('*') {
+                Some(prefix) if !prefix.is_empty() => (prefix, PatternType::Prefix),
+                _ => (name, PatternType::Literal),
+            };
+            let resource = AclResource { type_, name: Some(name.to_owned()), pattern_type };
+            Acl { resource, operations, permission: AclPermission::Allow, host: None }
+        };
+        resources.into_iter().map(entry).collect()
+    }
+
+    /// The reverse of [`Self::entries`].
+    pub(crate) fn of_entries(entries: &[Acl]) -> Self {
+        let mut rights = Self::default();
+        for Acl { resource, operations, permission, .. } in entries {
+            let end = if resource.pattern_type == PatternType::Prefix { "*" } else { "" };
+            if let (Some(name), AclPermission::Allow) = (&resource.name, permission) {
+                rights.allow(resource.type_, &format!("{name}{end}"), operations);
+            }
+        }
+        rights
+    }
+}
+
+/// All ACLs that a spec gives its principal. Brokers derive `Describe` from `Read` and `Write`.
+pub(super) fn of_spec(
+    spec: &UserSpec,
+    principal: &Principal,
+) -> Result<BTreeSet<kafka::Acl>, Verdict> {
+    let mut short = Rights::default();
+    spec.reads.iter().for_each(|topic| short.allow(Topic, topic, &[Read]));
+    spec.writes.iter().for_each(|topic| short.allow(Topic, topic, &[Write]));
+    spec.group.iter().for_each(|group| short.allow(Group, group, &[Read]));
+    spec.transactional_id.iter().for_each(|id| short.allow(TransactionalId, id, &[Write]));
+    let mut acls = BTreeSet::new();
+    for (index, entry) in spec.acls.iter().chain(&short.entries()).enumerate() {
+        let rule = rule(entry, principal).ok_or_else(|| {
+            let text = format!("spec.acls[{index}].resource has no name: write one, or * for all");
+            Verdict::stalled(Reason::InvalidSpec, text)
+        })?;
+        let each = |named: &_| kafka::Acl { operation: operation(*named), ..rule.clone() };
+        acls.extend(entry.operations.iter().map(each));
+    }
+    Ok(acls)
+}
+
+/// An entry for all operations.
+fn rule(entry: &Acl, principal: &Principal) -> Option<kafka::Acl> {
+    let name = entry.resource.name.as_deref();
+    let (of, name) = match entry.resource.type_ {
+        Topic => (ResourceType::Topic, name?),
+        Group => (ResourceType::Group, name?),
+        TransactionalId => (ResourceType::TransactionalId, name?),
+        AclResourceType::Cluster => (ResourceType::Cluster, CLUSTER),
+    };
+    let mut rule = kafka::Acl::allow(principal, Operation::All, of, name);
+    if entry.permission == AclPermission::Deny {
+        rule.permission = Permission::Deny;
+    }
+    if let Some(host) = &entry.host {
+        rule.host.clone_from(host);
+    }
+    let is_prefix = entry.resource.pattern_type == PatternType::Prefix;
+    Some(if is_prefix && name != WILDCARD && of != ResourceType::Cluster {
+        rule.prefixed()
+    } else {
+        rule
+    })
+}
+
+fn operation(named: AclOperation) -> Operation {
+    match named {
+        AclOperation::All => Operation::All,
+        Read => Operation::Read,
+        Write => Operation::Write,
+        Create => Operation::Create,
+        Delete => Operation::Delete,
+        AclOperation::Alter => Operation::Alter,
+        AclOperation::Describe => Operation::Describe,
+        AclOperation::ClusterAction => Operation::ClusterAction,
+        DescribeConfigs => Operation::DescribeConfigs,
+        AclOperation::AlterConfigs => Operation::AlterConfigs,
+        AclOperation::IdempotentWrite => Operation::IdempotentWrite,
+    }
+}

@@ -1,0 +1,102 @@
+//! Pure: a user's Secret, as it is read and as it is written.
+
+use std::collections::BTreeMap;
+
+use crds::Reason;
+use crds::user::resource::User;
+use k8s_openapi::ByteString;
+use k8s_openapi::api::core::v1::Secret;
+use k8s_openapi::jiff::Timestamp;
+use kube::{Resource as _, ResourceExt as _};
+
+use super::dereference::cluster_namespace;
+use super::files;
+use super::held::{Held, Proof};
+use super::password::Password;
+use super::validate::Wanted;
+use crate::drive::Reconciled as _;
+use crate::labels::MANAGED_BY;
+use crate::pki::authority::{CERTIFICATE_KEY, Issued, PRIVATE_KEY, holder_labels, secret_text};
+use crate::verdict::Verdict;
+
+pub(super) const PASSWORD: &str = "password";
+pub(super) const BOOTSTRAP: &str = "bootstrap.servers";
+/// There only until all brokers accept it.
+const NEXT_PASSWORD: &str = "next-password";
+
+/// Annotations.
+const ISSUED_AT: &str = "vltava.dev/issued-at";
+const ROTATED_FOR: &str = "vltava.dev/rotated-for";
+const OVERLAP_END: &str = "vltava.dev/previous-valid-until";
+
+pub(super) fn text(secret: &Secret, key: &str) -> Option<String> {
+    secret_text(secret, key).map(str::to_owned)
+}
+
+/// Why the Secret of the User's name is not the User's.
+pub(super) fn refusal(object: &User, secret: &Secret) -> Option<Verdict> {
+    let (name, owners) = (object.name_any(), secret.owner_references());
+    if owners.iter().any(|owner| Some(&owner.uid) == object.metadata.uid.as_ref()) {
+        return None;
+    }
+    if owners.iter().any(|owner| owner.kind == User::KIND && owner.name == name) {
+        let text = format!("waiting for Secret {name} of an earlier User to be deleted");
+        return Some(Verdict::working(Reason::Conflict, text));
+    }
+    let text = format!(
+        "Secret {name} exists and does not belong to this User: delete it, or give the User another name"
+    );
+    Some(Verdict::stalled(Reason::Conflict, text))
+}
+
+/// `None` if somebody has taken the password or the key away.
+pub(super) fn read(secret: &Secret) -> Option<Held> {
+    let annotations = secret.annotations();
+    let time = |key: &str| annotations.get(key)?.parse::<Timestamp>().ok();
+    let proof = match text(secret, PASSWORD).filter(|password| !password.is_empty()) {
+        Some(current) => {
+            let next = text(secret, NEXT_PASSWORD);
+            Proof::Password(Password { current, next, overlap_end: time(OVERLAP_END) })
+        }
+        None => Proof::Certificate(Issued {
+            certificate_pem: text(secret, CERTIFICATE_KEY)?,
+            key_pem: text(secret, PRIVATE_KEY)?,
+        }),
+    };
+    let issued_at = time(ISSUED_AT).unwrap_or(Timestamp::UNIX_EPOCH);
+    Some(Held { proof, issued_at, rotated_for: annotations.get(ROTATED_FOR).cloned() })
+}
+
+/// The Secret as it should be. Other people's labels and annotations stay.
+pub(super) fn build(
+    object: &User,
+    wanted: &Wanted<'_>,
+    held: &Held,
+    bootstrap: &str,
+    before: Option<&Secret>,
+) -> Secret {
+    let mut secret = before.cloned().unwrap_or_default();
+    if before.is_none() {
+        secret.metadata.name = Some(object.name_any());
+        secret.metadata.namespace = object.namespace();
+        secret.metadata.owner_references = object.controller_owner_ref(&()).map(|o| vec![o]);
+    }
+    let labels = secret.labels_mut();
+    labels.extend(holder_labels(&cluster_namespace(object), &object.spec.cluster_ref.name));
+    labels.insert("app.kubernetes.io/managed-by".to_owned(), MANAGED_BY.to_owned());
+    for (key, value) in [
+        (ISSUED_AT, Some(held.issued_at.to_string())),
+        (ROTATED_FOR, held.rotated_for.clone()),
+        (OVERLAP_END, held.overlap_end().map(|end| end.to_string())),
+    ] {
+        match value {
+            Some(value) => secret.annotations_mut().insert(key.to_owned(), value),
+            None => secret.annotations_mut().remove(key),
+        };
+    }
+    let mut data: BTreeMap<_, _> = files::of(object, wanted, &held.proof, bootstrap);
+    data.extend(held.password().and_then(|p| p.next.clone()).map(|next| (NEXT_PASSWORD, next)));
+    let entry = |(key, value): (&str, String)| (key.to_owned(), ByteString(value.into_bytes()));
+    secret.data = Some(data.into_iter().map(entry).collect());
+    secret
+}

@@ -1,0 +1,156 @@
+//! Step two, pure: who the user is and how it logs in, or why the cluster cannot have it.
+
+use crds::Reason;
+use crds::cluster::resource::Cluster;
+use crds::cluster::security::{ListenerAuthentication, SecurityMode, SecurityStatus};
+use crds::user::AuthenticationType;
+use crds::user::resource::User;
+use k8s_openapi::jiff::Timestamp;
+use kube::ResourceExt as _;
+use security::Principal;
+use security::sasl::scram::Hash;
+
+use super::dereference::{Live, Trust, cluster_namespace};
+use crate::api;
+use crate::pki::authority::Authority;
+use crate::references::awaited;
+use crate::verdict::{self, Verdict};
+
+/// The listeners that every protected cluster has.
+pub(super) const SCRAM_LISTENER: &str = "scram";
+pub(super) const MTLS_LISTENER: &str = "mtls";
+
+/// A user of a protected cluster.
+pub(super) struct Wanted<'a> {
+    pub(super) principal: Principal,
+    /// `None` for a user with a certificate.
+    pub(super) hash: Option<Hash>,
+    pub(super) cluster: &'a Cluster,
+    pub(super) security: &'a SecurityStatus,
+    pub(super) authority: &'a Authority,
+    pub(super) trust: &'a Trust,
+}
+
+pub(super) enum Refusal {
+    /// The Cluster does not let this namespace have users: what the User has got is taken away.
+    NotGranted(Verdict),
+    Other(Verdict),
+}
+
+/// Names of objects and namespaces have no capital, `*`, `:`, `#` or `/`. So no two Users of a cluster have the same principal, and none
+/// has that of anonymous clients, of brokers, of the operator or of a previous password.
+pub(super) fn principal(object: &User) -> Principal {
+    let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
+    if cluster_namespace(object) == namespace {
+        Principal::user(&name)
+    } else {
+        Principal::user(&format!("{namespace}/{name}"))
+    }
+}
+
+/// What all brokers have reached, if they ask for logins.
+pub(super) fn security_of(cluster: &Cluster) -> Option<&SecurityStatus> {
+    let security = cluster.status.as_ref()?.security.as_ref();
+    security.filter(|security| security.mode != SecurityMode::Disabled)
+}
+
+pub(super) fn validate<'a>(object: &User, live: &'a Live) -> Result<Wanted<'a>, Refusal> {
+    let cluster = granted(object, live)?;
+    let name = cluster.name_any();
+    let waits = |what: &str| {
+        Refusal::Other(Verdict::working(Reason::ClusterNotReady, format!("Cluster {name} {what}")))
+    };
+    if api::is_deleted(cluster) {
+        return Err(waits("is being deleted"));
+    }
+    let (Some(security), Some(authority)) = (security_of(cluster), &live.authority) else {
+        if !stays_open(cluster) {
+            return Err(waits("does not ask for logins yet"));
+        }
+        let text = format!(
+            "Cluster {name} lets everybody in, so this User has no effect: set its spec.security.mode to required"
+        );
+        return Err(Refusal::Other(Verdict::stalled(Reason::Unsupported, text)));
+    };
+    let hash = match object.spec.authentication.type_ {
+        AuthenticationType::ScramSha512 => Some(Hash::Sha512),
+        AuthenticationType::ScramSha256 => Some(Hash::Sha256),
+        AuthenticationType::Tls => None,
+    };
+    Ok(Wanted {
+        principal: principal(object),
+        hash,
+        cluster,
+        security,
+        authority,
+        trust: &live.trust,
+    })
+}
+
+/// Whether a cluster that asks for no login will go on so. Without a mode in its spec, a new one does not.
+pub(super) fn stays_open(cluster: &Cluster) -> bool {
+    let reached = cluster.status.as_ref().and_then(|status| status.security.as_ref());
+    if reached.is_some_and(|reached| reached.mode == SecurityMode::Disabled) {
+        return true;
+    }
+    match cluster.spec.security.as_ref().and_then(|security| security.mode) {
+        Some(mode) => mode == SecurityMode::Disabled,
+        None => cluster.status.as_ref().is_some_and(|status| {
+            status.security.is_none()
+                && verdict::is_ready(&status.conditions, cluster.metadata.generation)
+        }),
+    }
+}
+
+/// The cluster, if it may have this user. Another namespace does not learn whether it exists.
+fn granted<'a>(object: &User, live: &'a Live) -> Result<&'a Cluster, Refusal> {
+    let (name, home) = (&object.spec.cluster_ref.name, cluster_namespace(object));
+    let namespace = object.namespace().unwrap_or_default();
+    if live.is_out_of_reach {
+        let text = format!("this operator watches only namespace {namespace}, and not {home}");
+        return Err(Refusal::Other(Verdict::stalled(Reason::Unsupported, text)));
+    }
+    let missing = |text| awaited(object, Reason::ClusterNotFound, text, Timestamp::now());
+    if home == namespace {
+        return live.cluster.as_ref().ok_or_else(|| {
+            Refusal::Other(missing(format!(
+                "there is no Cluster {name} in namespace {home}: create it or correct spec.clusterRef.name"
+            )))
+        });
+    }
+    let verdict = missing(format!(
+        "namespace {home} has no Cluster {name} with {namespace} in its spec.security.userNamespaces"
+    ));
+    let Some(cluster) = &live.cluster else { return Err(Refusal::Other(verdict)) };
+    let security = cluster.spec.security.as_ref();
+    if security.is_some_and(|security| security.user_namespaces.contains(&namespace)) {
+        Ok(cluster)
+    } else {
+        Err(Refusal::NotGranted(verdict))
+    }
+}
+
+impl Wanted<'_> {
+    /// The address of a listener that takes this user's logins; by default, of the one inside Kubernetes.
+    pub(super) fn bootstrap(&self, listener: Option<&str>) -> Result<&str, Verdict> {
+        let (needed, default) = match self.hash {
+            Some(_) => (ListenerAuthentication::Scram, SCRAM_LISTENER),
+            None => (ListenerAuthentication::Tls, MTLS_LISTENER),
+        };
+        let name = listener.unwrap_or(default);
+        let mut fitting = self.security.listeners.iter().filter(|l| l.authentication == needed);
+        let names: Vec<_> = fitting.clone().map(|listener| listener.name.as_str()).collect();
+        fitting.find(|listener| listener.name == name).map(|l| &*l.bootstrap).ok_or_else(|| {
+            let text = format!(
+                "the cluster serves no listener {name} for this type of authentication: write one of {} in spec.listener",
+                names.join(", ")
+            );
+            let status = self.cluster.status.as_ref().map(|status| &*status.conditions);
+            if verdict::is_ready(status.unwrap_or_default(), self.cluster.metadata.generation) {
+                Verdict::stalled(Reason::InvalidSpec, text)
+            } else {
+                Verdict::working(Reason::Applying, format!("waiting for listener {name}"))
+            }
+        })
+    }
+}

@@ -1,0 +1,128 @@
+//! Makes, changes and deletes the workers' User.
+//!
+//! It is created and replaced, not applied: an apply would take over a User that somebody has made under that name.
+
+use crds::Reason;
+use crds::user::resource::{User, UserSpec};
+use crds::user::{AclOperation, AclResourceType, AuthenticationType};
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::ResourceExt as _;
+use security::acl::CLUSTER;
+
+use super::{Found, Login};
+use crate::api::{self, ApiFailure};
+use crate::context::Context;
+use crate::drive::Reconciled as _;
+use crate::user::Rights;
+use crate::verdict::{self, Verdict};
+use crate::workload::config_hash_of;
+
+/// Workers as they are, and as they are about to be applied.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Step<'a> {
+    pub(crate) set: Option<&'a StatefulSet>,
+    pub(crate) pods: &'a [Pod],
+    pub(crate) next: &'a StatefulSet,
+}
+
+impl Step<'_> {
+    fn owns(&self, user: &User) -> bool {
+        let mut owners = self.next.owner_references().iter();
+        owners.any(|owner| user.owner_references().iter().any(|other| other.uid == owner.uid))
+    }
+
+    /// Whether a pod has another configuration than the next one, and may need other rights.
+    fn has_earlier_pods(&self) -> bool {
+        self.pods.iter().any(|pod| config_hash_of(&pod.metadata) != template_hash(self.next))
+    }
+
+    /// Whether the next template starts workers that have not run with their rights yet.
+    fn needs_ready_user(&self) -> bool {
+        let is_same =
+            |set| Login::of(set).is_some() && template_hash(set) == template_hash(self.next);
+        !self.set.is_some_and(is_same)
+    }
+}
+
+fn template_hash(set: &StatefulSet) -> Option<&str> {
+    config_hash_of(set.spec.as_ref()?.template.metadata.as_ref()?)
+}
+
+pub(crate) fn rights_of(user: &User) -> Rights {
+    Rights::of_entries(&user.spec.acls)
+}
+
+/// Whether all brokers know that a User has these rights.
+pub(crate) fn has_rights(user: &User, rights: &Rights) -> bool {
+    let conditions = user.status.as_ref().map(|status| &*status.conditions).unwrap_or_default();
+    verdict::is_ready(conditions, user.metadata.generation) && rights_of(user).contains(rights)
+}
+
+/// Gives the User these rights if the next template logs in, and deletes it once no pod does. `Err` says why that template must wait.
+pub(crate) async fn apply(
+    ctx: &Context,
+    found: &Found,
+    step: Step<'_>,
+    mut rights: Rights,
+) -> Result<Result<(), Verdict>, ApiFailure> {
+    let (Some(login), Some(cluster)) = (Login::of(step.next), &found.cluster) else {
+        let is_used =
+            step.set.and_then(Login::of).is_some() || step.pods.iter().any(Login::is_used_by);
+        if let Some(user) = found.user.as_ref().filter(|user| step.owns(user) && !is_used) {
+            api::delete(&ctx.client, user).await?;
+        }
+        return Ok(Ok(()));
+    };
+    if let Some(verdict) = found.user.as_ref().and_then(|user| refusal(user, step)) {
+        return Ok(Err(verdict));
+    }
+    // Their REST API reads the ACLs of its callers.
+    rights.allow(AclResourceType::Cluster, CLUSTER, &[AclOperation::Describe]);
+    if let Some(user) = found.user.as_ref().filter(|_| step.has_earlier_pods()) {
+        rights.add(&rights_of(user));
+    }
+    let mut spec = UserSpec::new(&cluster.name_any(), AuthenticationType::Tls);
+    spec.acls = rights.entries();
+    let Some(user) = &found.user else {
+        let metadata =
+            ObjectMeta { name: Some(login.user), annotations: None, ..step.next.metadata.clone() };
+        let user =
+            api::create(&ctx.client, User::MANAGER, &User { metadata, spec, status: None }).await?;
+        return Ok(Err(unready(&user)));
+    };
+    // Whoever may edit the User may limit the workers.
+    spec.quotas.clone_from(&user.spec.quotas);
+    let is_changed = user.spec != spec;
+    if is_changed {
+        api::replace(&ctx.client, User::MANAGER, &User { spec, ..user.clone() }).await?;
+    }
+    let verdict = unready(user);
+    let is_ready = !is_changed && has_rights(user, &rights);
+    let waits = !is_ready && step.needs_ready_user();
+    Ok(if waits { Err(verdict) } else { Ok(()) })
+}
+
+fn refusal(user: &User, step: Step<'_>) -> Option<Verdict> {
+    let name = user.name_any();
+    if api::is_deleted(user) || (!step.owns(user) && super::Kind::of_user(user).is_some()) {
+        let text = format!("waiting for the earlier User {name} to be deleted");
+        return Some(Verdict::working(Reason::Applying, text));
+    }
+    let text = format!("the workers need a User {name} of their own: delete the one that exists");
+    (!step.owns(user)).then(|| Verdict::stalled(Reason::Conflict, text))
+}
+
+/// Nobody has written the User, so nobody looks there: the workers' object repeats what it says.
+fn unready(user: &User) -> Verdict {
+    let conditions = user.status.as_ref().map(|status| &*status.conditions).unwrap_or_default();
+    let ready = conditions.iter().find(|c| c.type_ == "Ready" && c.status == "False");
+    let why = ready.map(|ready| format!(": {}", ready.message)).unwrap_or_default();
+    let text = format!("waiting for User {}{why}", user.name_any());
+    if verdict::is_stalled(conditions) {
+        Verdict::stalled(Reason::Conflict, text)
+    } else {
+        Verdict::working(Reason::Applying, text)
+    }
+}

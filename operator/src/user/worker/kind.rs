@@ -1,0 +1,55 @@
+//! The kinds of workers, and the names under which they serve.
+
+use crds::user::resource::User;
+use kube::ResourceExt as _;
+
+use crate::user::cluster_namespace;
+use crate::{connect, schema_registry, streams_app};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    Connect,
+    StreamsApp,
+    SchemaRegistry,
+}
+
+impl Kind {
+    /// The kind and name of the object whose workers log in as this User.
+    pub(crate) fn of_user(user: &User) -> Option<(Self, &str)> {
+        let owner = user.owner_references().iter().find(|o| o.api_version == crds::API_VERSION)?;
+        let kind = match owner.kind.as_str() {
+            "Connect" => Self::Connect,
+            "StreamsApp" => Self::StreamsApp,
+            "SchemaRegistry" => Self::SchemaRegistry,
+            _ => return None,
+        };
+        let is_at_home = Some(cluster_namespace(user)) == user.namespace();
+        (is_at_home && kind.user_name(&owner.name) == user.name_any())
+            .then_some((kind, &*owner.name))
+    }
+
+    /// That of their StatefulSet.
+    pub(super) fn user_name(self, owner: &str) -> String {
+        match self {
+            Self::Connect => connect::names::common(owner),
+            Self::StreamsApp => streams_app::names::common(owner),
+            Self::SchemaRegistry => schema_registry::names::common(owner),
+        }
+    }
+
+    /// Every name of their Service and of their pods, and that of `kubectl port-forward`. No spec can choose one.
+    pub(crate) fn server_names(self, owner: &str, namespace: &str) -> Vec<String> {
+        let common = self.user_name(owner);
+        let (service, headless) = match self {
+            Self::Connect => (common, connect::names::headless(owner)),
+            Self::StreamsApp => (streams_app::names::query(owner), common),
+            Self::SchemaRegistry => (common, schema_registry::names::headless(owner)),
+        };
+        let mut names = vec![format!("{service}.{namespace}"), service.clone()];
+        for name in [service, format!("*.{headless}")] {
+            names.extend(["", ".cluster.local"].map(|end| format!("{name}.{namespace}.svc{end}")));
+        }
+        names.push("localhost".to_owned());
+        names
+    }
+}

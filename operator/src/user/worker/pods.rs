@@ -1,0 +1,107 @@
+//! Pods that log in: what they get, and how to know them.
+
+use crds::Reason;
+use crds::user::resource::User;
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::{Pod, PodSpec, SecretVolumeSource, Volume};
+use k8s_openapi::jiff::{SignedDuration, Timestamp};
+use kube::ResourceExt as _;
+
+use super::Kind;
+use crate::api::{self, ApiFailure};
+use crate::context::Context;
+use crate::user::files::{FOLDER, WORKER_FILE};
+use crate::verdict::Verdict;
+use crate::workload::{PodPlan, mount};
+
+/// Name of the volume with the User's Secret.
+pub(crate) const VOLUME: &str = "login";
+/// Label of a pod: the User that it logs in as.
+const USER_LABEL: &str = "vltava.dev/user";
+const FLAG: &str = "--command-config";
+const BOOTSTRAP_FLAG: &str = "--bootstrap=";
+/// Readable by the pod's group.
+const SECRET_MODE: i32 = 0o440;
+/// How a binary ends that is given a flag which it does not have.
+const USAGE_EXIT_CODE: i32 = 2;
+/// How long a deleted User keeps its rights for pods that have not ended. They are given 30 s.
+const LONGEST_STOP: SignedDuration = SignedDuration::from_secs(45);
+
+/// As whom and where workers log in.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Login {
+    pub(super) user: String,
+    pub(crate) bootstrap: String,
+}
+
+impl Login {
+    pub(super) fn new(user: &str, bootstrap: &str) -> Self {
+        Self { user: user.to_owned(), bootstrap: bootstrap.to_owned() }
+    }
+
+    /// That of a StatefulSet's template.
+    pub(crate) fn of(set: &StatefulSet) -> Option<Self> {
+        let template = &set.spec.as_ref()?.template;
+        let user = template.metadata.as_ref()?.labels.as_ref()?.get(USER_LABEL)?;
+        Some(Self::new(user, bootstrap(template.spec.as_ref()?)?))
+    }
+
+    pub(crate) fn is_used_by(pod: &Pod) -> bool {
+        pod.labels().contains_key(USER_LABEL)
+    }
+
+    /// Nothing of the Secret's content is in the template, so a new certificate restarts nothing.
+    pub(crate) fn add_to(&self, pod: &mut PodPlan<'_>) {
+        let source = SecretVolumeSource {
+            secret_name: Some(self.user.clone()),
+            default_mode: Some(SECRET_MODE),
+            ..Default::default()
+        };
+        let volume = Volume { name: VOLUME.to_owned(), secret: Some(source), ..Default::default() };
+        pod.volumes.push(volume);
+        pod.mounts.push(mount(VOLUME, FOLDER, true));
+        pod.args.push(format!("{FLAG}={FOLDER}/{WORKER_FILE}"));
+        pod.extra_labels.insert(USER_LABEL.to_owned(), self.user.clone());
+        pod.last_words = true;
+    }
+}
+
+fn bootstrap(pod: &PodSpec) -> Option<&str> {
+    pod.containers.first()?.args.iter().flatten().find_map(|arg| arg.strip_prefix(BOOTSTRAP_FLAG))
+}
+
+/// What to say if a worker has ended because its image does not know how to log in.
+pub(crate) fn too_old(pods: &[Pod]) -> Option<Verdict> {
+    let statuses = pods.iter().filter_map(|pod| pod.status.as_ref()?.container_statuses.as_ref());
+    let worker = statuses.flatten().filter(|status| !status.ready).find(|status| {
+        let states = [&status.state, &status.last_state];
+        states.into_iter().filter_map(|state| state.as_ref()?.terminated.as_ref()).any(|end| {
+            let said = end.message.as_deref().unwrap_or_default();
+            end.exit_code == USAGE_EXIT_CODE
+                && said.contains(&format!("unexpected argument '{FLAG}"))
+        })
+    })?;
+    let text = format!(
+        "workers of image {} cannot log in to a protected cluster: set spec.image to a newer image",
+        worker.image
+    );
+    Some(Verdict::stalled(Reason::Unsupported, text))
+}
+
+/// Whether pods still log in as a User that is being deleted with their object.
+pub(crate) async fn is_still_needed(user: &User, ctx: &Context) -> Result<bool, ApiFailure> {
+    let deleted = user.metadata.deletion_timestamp.as_ref();
+    let is_recent = deleted.is_some_and(|at| Timestamp::now().duration_since(at.0) < LONGEST_STOP);
+    if !is_recent || Kind::of_user(user).is_none() {
+        return Ok(false);
+    }
+    let (namespace, label) = (user.namespace().unwrap_or_default(), user.name_any());
+    let pods = api::list::<Pod>(&ctx.client, &namespace, &format!("{USER_LABEL}={label}")).await?;
+    Ok(!pods.is_empty())
+}
+
+/// The address that people should use for the REST API of workers: `https` once all of them ask for a login.
+pub(crate) fn public_url(url: &str, login: Option<&Login>, pods: &[Pod]) -> String {
+    let is_protected = login.is_some() && pods.iter().all(Login::is_used_by);
+    if is_protected { url.replacen("http:", "https:", 1) } else { url.to_owned() }
+}
