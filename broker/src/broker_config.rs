@@ -15,7 +15,8 @@ pub struct BrokerConfig {
     pub node_id: i32,
     /// The cluster that the data folder must belong to; `None` takes the folder's own, or makes one up.
     pub cluster_id: Option<String>,
-    /// Where Kafka clients connect; port 0 takes a free one.
+    /// Where Kafka clients connect; port 0 takes a free one. Where the properties name listeners, this and `advertised` are the addresses
+    /// of the inter-broker listener (of the controller listener on a node that is a controller alone), whatever the properties say of it.
     pub listen: SocketAddr,
     /// Host and port that clients are told; `None` tells the address listened on.
     pub advertised: Option<(String, u16)>,

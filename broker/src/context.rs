@@ -15,6 +15,7 @@ use crate::config::Configs;
 use crate::controller::ControllerHandle;
 use crate::group::GroupCoordinator;
 use crate::image_cell::ImageCell;
+use crate::listener::Listeners;
 use crate::metrics::Metrics;
 use crate::partition::Partitions;
 use crate::peers::Peers;
@@ -38,7 +39,11 @@ pub struct Broker {
     pub(crate) quorum: QuorumHandle,
     pub(crate) controller: ControllerHandle,
     pub(crate) lifecycle: Lifecycle,
+    pub(crate) listeners: Arc<Listeners>,
+    /// The other brokers, at their inter-broker listeners.
     pub(crate) peers: Arc<Peers>,
+    /// The members of the quorum, at their controller listeners; the same as `peers` where there are none.
+    pub(crate) controllers: Arc<Peers>,
     pub(crate) producer_ids: ProducerIds,
     pub(crate) groups: GroupCoordinator,
     pub(crate) transactions: TransactionCoordinator,
@@ -58,6 +63,11 @@ impl Broker {
     /// The metadata as of now. A handler takes it once, so that it sees one state throughout.
     pub(crate) fn image(&self) -> Arc<MetadataImage> {
         self.image.load()
+    }
+
+    /// Whether this node is a broker to a client. It is a controller on its controller listeners, and if it has no other role.
+    pub(crate) fn is_broker_to(&self, identity: &Identity) -> bool {
+        self.roles.broker && !self.listeners.is_controller(&identity.listener)
     }
 
     /// The broker that clients send to what the controller decides; -1 while there is no controller. Where that is none of the

@@ -41,9 +41,14 @@ pub(crate) struct Threads {
 }
 
 impl BrokerHandle {
-    /// Where the broker listens for Kafka clients.
+    /// Where the broker listens for Kafka clients; of several listeners, the inter-broker listener.
     pub fn addr(&self) -> SocketAddr {
         self.addr
+    }
+
+    /// Where the listener of this name listens.
+    pub fn listener_addr(&self, name: &str) -> Option<SocketAddr> {
+        self.broker.listeners.get(&name.to_ascii_uppercase()).map(|listener| listener.addr)
     }
 
     /// Where it serves probes and metrics.

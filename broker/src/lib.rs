@@ -72,5 +72,5 @@ mod transactions;
 pub use broker_config::BrokerConfig;
 pub use context::Broker;
 pub use handle::BrokerHandle;
-pub use listener::ListenError;
+pub use listener::{ListenError, listen_address};
 pub use start::StartError;

@@ -4,9 +4,14 @@
 //! * [`addresses`]: the addresses with limits of their own.
 
 mod addresses;
+mod checks;
+mod layout;
 mod limits;
+mod listeners;
+mod opening;
+mod socket;
+mod syntax;
 
-use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -20,12 +25,18 @@ use tokio_util::task::TaskTracker;
 use crate::connection::{self, CloseReason, Limits, Service};
 use crate::metrics::Metrics;
 use crate::session::{Identity, Session};
-use transport::SecurityProtocol;
 
 use addresses::Addresses;
 use limits::{Admission, Caller, Connections};
 
 pub(crate) use limits::ConnectionLimits;
+pub(crate) use listeners::{Listener, Listeners};
+pub use opening::listen_address;
+pub(crate) use opening::open;
+pub use socket::ListenError;
+pub(crate) use socket::bind;
+
+type Properties = std::collections::BTreeMap<String, String>;
 
 /// How often it is looked whether a further connection may be accepted, as long as none ends: limits change.
 const ROOM_INTERVAL: Duration = Duration::from_millis(100);
@@ -33,37 +44,9 @@ const ROOM_INTERVAL: Duration = Duration::from_millis(100);
 /// Pause after an accept that failed for want of descriptors or memory: trying at once again would only burn CPU.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// Why the listener could not be opened.
-#[derive(Debug, thiserror::Error)]
-pub enum ListenError {
-    /// Another process has the port.
-    #[error("port {} on {} is in use: stop the process that has it, or choose another port", addr.port(), addr.ip())]
-    InUse {
-        /// Where we wanted to listen.
-        addr: SocketAddr,
-    },
-    /// Ports below 1024 need a privilege; or the address is not one of this machine's.
-    #[error("failed to listen on {addr}")]
-    Other {
-        /// Where we wanted to listen.
-        addr: SocketAddr,
-        /// What the system said.
-        #[source]
-        source: std::io::Error,
-    },
-}
-
-/// Opens a listening socket.
-pub(crate) async fn bind(addr: SocketAddr) -> Result<TcpListener, ListenError> {
-    TcpListener::bind(addr).await.map_err(|source| match source.kind() {
-        ErrorKind::AddrInUse => ListenError::InUse { addr },
-        _ => ListenError::Other { addr, source },
-    })
-}
-
 /// The connections that are open. The listener is notified when one ends.
 #[derive(Debug, Default)]
-struct Open {
+pub(crate) struct Open {
     connections: Mutex<Connections>,
     ended: Notify,
 }
@@ -83,14 +66,15 @@ impl Drop for Slot {
 
 /// Accepts until `shutdown`; connections run in `tasks`.
 pub(crate) async fn accept<S: Service>(
-    listener: TcpListener,
+    (socket, listener): (TcpListener, Listener),
+    open: Arc<Open>,
     service: Arc<S>,
     limits: Limits,
     metrics: Arc<Metrics>,
     tasks: TaskTracker,
     shutdown: CancellationToken,
 ) {
-    let (open, begun) = (Arc::new(Open::default()), Instant::now());
+    let begun = Instant::now();
     let now_us = || u64::try_from(begun.elapsed().as_micros()).unwrap_or(u64::MAX);
     let mut addresses = Addresses::default();
     loop {
@@ -102,7 +86,7 @@ pub(crate) async fn accept<S: Service>(
             }
         }
         let accepted = tokio::select! {
-            accepted = listener.accept() => accepted,
+            accepted = socket.accept() => accepted,
             () = shutdown.cancelled() => return,
         };
         let (stream, peer) = match accepted {
@@ -132,6 +116,7 @@ pub(crate) async fn accept<S: Service>(
         let slot = Slot { open: Arc::clone(&open), ip };
         let (service, metrics, shutdown) =
             (Arc::clone(&service), Arc::clone(&metrics), shutdown.clone());
+        let identity = Identity::anonymous(listener.name.clone(), listener.protocol, peer);
         tasks.spawn(async move {
             if let Some(hold) = service.connection_refusal(ip) {
                 service.refused();
@@ -142,7 +127,7 @@ pub(crate) async fn accept<S: Service>(
                 _ = shutdown.run_until_cancelled(tokio::time::sleep(wait)).await;
             }
             metrics.connections.inc();
-            let reason = run(stream, peer, &service, limits, &shutdown).await;
+            let reason = run(stream, identity, &service, limits, &shutdown).await;
             metrics.connections.dec();
             log_end(peer, &reason);
             drop(slot);
@@ -152,7 +137,7 @@ pub(crate) async fn accept<S: Service>(
 
 async fn run<S: Service>(
     stream: TcpStream,
-    peer: SocketAddr,
+    identity: Identity,
     service: &Arc<S>,
     limits: Limits,
     shutdown: &CancellationToken,
@@ -161,7 +146,6 @@ async fn run<S: Service>(
     if let Err(error) = stream.set_nodelay(true) {
         return CloseReason::Io(error);
     }
-    let identity = Identity::anonymous("PLAINTEXT".into(), SecurityProtocol::Plaintext, peer);
     connection::serve(stream, Session::new(identity), service, limits, shutdown).await
 }
 

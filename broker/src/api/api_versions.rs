@@ -56,7 +56,9 @@ pub(crate) fn handle(
     });
     let response = ApiVersionsResponse {
         supported_features: supported.collect(),
-        api_keys: Api::offered(broker.roles.broker).map(|api| range(api.key)).collect(),
+        api_keys: Api::offered(broker.is_broker_to(&ctx.identity))
+            .map(|api| range(api.key))
+            .collect(),
         finalized_features: features.collect(),
         finalized_features_epoch: i64::try_from(image.offset()).unwrap_or(i64::MAX),
         ..Default::default()

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use protocol::messages::{BrokerRegistrationRequest, BrokerRegistrationResponse};
 use protocol::{ErrorCode, Uuid};
-use quorum::controller::RegisterBroker;
+use quorum::controller::{RegisterBroker, RegisterWithEndpoints};
+use quorum::image::Endpoint;
 
 use super::refusal;
 use crate::context::{Broker, RequestContext};
@@ -42,6 +43,8 @@ pub(crate) async fn handle(
         features: features.collect(),
         now_ms: broker.clock.monotonic_ms(),
     };
+    let endpoints = request.listeners.iter().map(|of| Endpoint::new(&of.name, &of.host, of.port));
+    let command = RegisterWithEndpoints::new(command, endpoints.collect());
     match broker.controller.submit_for_others(command).await {
         Ok(Ok(broker_epoch)) => BrokerRegistrationResponse { broker_epoch, ..Default::default() },
         Ok(Err(error)) => {

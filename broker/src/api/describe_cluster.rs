@@ -15,11 +15,11 @@ const CONTROLLERS: i8 = 2;
 
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
-    _ctx: &RequestContext,
+    ctx: &RequestContext,
     request: DescribeClusterRequest,
     version: i16,
 ) -> DescribeClusterResponse {
-    if !broker.roles.broker {
+    if !broker.is_broker_to(&ctx.identity) {
         return controllers(broker, &request, version).await;
     }
     if version >= 1 && request.endpoint_type != BROKERS {
@@ -34,12 +34,15 @@ pub(crate) async fn handle(
     let brokers = image
         .brokers()
         .filter(|registered| !registered.fenced || request.include_fenced_brokers)
-        .map(|registered| DescribeClusterBroker {
-            broker_id: registered.id,
-            host: registered.host.clone(),
-            port: i32::from(registered.port),
-            rack: registered.rack.clone(),
-            is_fenced: registered.fenced,
+        .filter_map(|registered| {
+            let address = broker.listeners.address_of(&image, registered, &ctx.identity.listener);
+            address.map(|(host, port)| DescribeClusterBroker {
+                broker_id: registered.id,
+                host,
+                port: i32::from(port),
+                rack: registered.rack.clone(),
+                is_fenced: registered.fenced,
+            })
         })
         .collect();
     DescribeClusterResponse {
@@ -56,7 +59,7 @@ pub(crate) async fn handle(
     }
 }
 
-/// The answer of a node that is a controller alone: where the voters are.
+/// The answer on a controller listener: where the voters are.
 async fn controllers(
     broker: &Broker,
     request: &DescribeClusterRequest,
@@ -90,16 +93,16 @@ async fn controllers(
     }
 }
 
-/// Where a node is, this one among them.
+/// Where the quorum reaches a node, this one among them.
 pub(super) fn address(broker: &Broker, node: i32) -> Option<(Str, u16)> {
     if node == broker.config.node_id {
-        return Some(broker.lifecycle.advertised().clone());
+        return Some(broker.listeners.of_quorum().advertised.clone());
     }
-    broker.peers.address(node).map(|(host, port)| (Str::from(host), port))
+    broker.controllers.address(node).map(|(host, port)| (Str::from(host), port))
 }
 
 /// Where to look for a voter, which may have moved: for those who find out whether it is there.
 pub(super) fn voter_address(broker: &Broker, node: i32) -> Option<(Str, u16)> {
-    let said = broker.peers.first_place(node).filter(|_| node != broker.config.node_id);
+    let said = broker.controllers.first_place(node).filter(|_| node != broker.config.node_id);
     said.map(|(host, port)| (Str::from(host), port)).or_else(|| address(broker, node))
 }

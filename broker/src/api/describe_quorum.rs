@@ -22,7 +22,7 @@ const WITH_DIRECTORIES: i16 = 2;
 
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
-    _ctx: &RequestContext,
+    ctx: &RequestContext,
     request: DescribeQuorumRequest,
     version: i16,
 ) -> DescribeQuorumResponse {
@@ -53,7 +53,7 @@ pub(crate) async fn handle(
     });
     DescribeQuorumResponse {
         topics: topics.collect(),
-        nodes: if version >= WITH_DIRECTORIES { nodes(broker, &status) } else { Vec::new() },
+        nodes: if version >= WITH_DIRECTORIES { nodes(broker, ctx, &status) } else { Vec::new() },
         ..Default::default()
     }
 }
@@ -97,14 +97,28 @@ fn state(broker: &Broker, replica: &ReplicaStatus, version: i16) -> ReplicaState
     }
 }
 
-fn nodes(broker: &Broker, status: &QuorumStatus) -> Vec<Node> {
-    let image = broker.image();
+/// The voters at their controller listeners, as in Kafka. Without one, at the listener by which the client has come.
+fn nodes(broker: &Broker, ctx: &RequestContext, status: &QuorumStatus) -> Vec<Node> {
+    let (image, listeners) = (broker.image(), &broker.listeners);
+    let asked = &ctx.identity.listener;
+    let is_further = listeners.controller_name().is_none() && !listeners.serves_quorum(asked);
+    let listener = |voter: i32| {
+        let registered = image.broker(voter);
+        let further = registered.filter(|_| is_further);
+        if let Some(of) = further.and_then(|of| image.endpoints().get(of, asked)) {
+            return Some(Listener { name: asked.clone(), host: of.host.clone(), port: of.port });
+        }
+        let (host, port) = voter_address(broker, voter)?;
+        let name = match listeners.controller_name() {
+            Some(name) => name.clone(),
+            None if registered.is_some() => listeners.primary().name.clone(),
+            // Controllers alone are no registered brokers.
+            None => Str::from("CONTROLLER"),
+        };
+        Some(Listener { name, host, port })
+    };
     let node = |voter: &ReplicaStatus| {
-        let (host, port) = voter_address(broker, voter.id)?;
-        // Controllers alone are no registered brokers.
-        let is_broker = image.broker(voter.id).is_some();
-        let name = Str::from(if is_broker { "PLAINTEXT" } else { "CONTROLLER" });
-        Some(Node { node_id: voter.id, listeners: vec![Listener { name, host, port }] })
+        Some(Node { node_id: voter.id, listeners: vec![listener(voter.id)?] })
     };
     status.voters.iter().filter_map(node).collect()
 }

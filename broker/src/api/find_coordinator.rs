@@ -8,6 +8,7 @@ use protocol::messages::find_coordinator_response::Coordinator;
 use protocol::messages::{FindCoordinatorRequest, FindCoordinatorResponse};
 use protocol::{ErrorCode, Str};
 use quorum::MetadataImage;
+use quorum::image::BrokerImage;
 
 use super::coordinator_topic::{self, CoordinatorTopic, OFFSETS, TRANSACTIONS};
 use crate::context::{Broker, RequestContext};
@@ -21,7 +22,7 @@ const BATCHED_FROM: i16 = 4;
 
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
-    _ctx: &RequestContext,
+    ctx: &RequestContext,
     request: FindCoordinatorRequest,
     version: i16,
 ) -> FindCoordinatorResponse {
@@ -29,11 +30,11 @@ pub(crate) async fn handle(
     let mut coordinators = Vec::with_capacity(keys.len());
     for key in keys {
         let found = match request.key_type {
-            GROUP => find(broker, &OFFSETS, &key).await,
+            GROUP => find(broker, ctx, &OFFSETS, &key).await,
             TRANSACTIONAL_ID if never_had_transactions(&broker.image()) => {
                 Err((ErrorCode::COORDINATOR_NOT_AVAILABLE, OFF.to_owned()))
             }
-            TRANSACTIONAL_ID => find(broker, &TRANSACTIONS, &key).await,
+            TRANSACTIONAL_ID => find(broker, ctx, &TRANSACTIONS, &key).await,
             _ => Err((
                 ErrorCode::INVALID_REQUEST,
                 "only coordinators of consumer groups and transactions are served; share groups are not".to_owned(),
@@ -78,21 +79,29 @@ fn coordinator(key: Str, found: Found) -> Coordinator {
     }
 }
 
-async fn find(broker: &Arc<Broker>, topic: &CoordinatorTopic, key: &str) -> Found {
+async fn find(
+    broker: &Arc<Broker>,
+    ctx: &RequestContext,
+    topic: &CoordinatorTopic,
+    key: &str,
+) -> Found {
     let mut image = broker.image();
     if image.topic(topic.name).is_none() {
         coordinator_topic::create(broker, topic).await?;
         image = broker.image();
     }
-    leader(&image, topic.name, key).ok_or_else(|| {
+    let found = leader(&image, topic.name, key).and_then(|leader| {
+        let (host, port) = broker.listeners.address_of(&image, leader, &ctx.identity.listener)?;
+        Some((leader.id, host, port))
+    });
+    found.ok_or_else(|| {
         let error = ErrorCode::COORDINATOR_NOT_AVAILABLE;
         (error, error.message().to_owned())
     })
 }
 
-fn leader(image: &MetadataImage, topic: &str, key: &str) -> Option<(i32, Str, u16)> {
+fn leader<'a>(image: &'a MetadataImage, topic: &str, key: &str) -> Option<&'a Arc<BrokerImage>> {
     let topic = image.topic(topic)?;
     let partition = partition_for(key, i32::try_from(topic.partitions.len()).ok()?);
-    let leader = image.broker(topic.partition(partition)?.leader)?;
-    Some((leader.id, leader.host.clone(), leader.port))
+    image.broker(topic.partition(partition)?.leader)
 }

@@ -1,11 +1,12 @@
 //! Where a client that asked the wrong broker should have asked (KIP-951): it need not ask for metadata first.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use protocol::ErrorCode;
+use protocol::{ErrorCode, Str};
 use quorum::MetadataImage;
-use quorum::image::{BrokerImage, PartitionImage};
+use quorum::image::PartitionImage;
+
+use crate::listener::Listeners;
 
 /// First versions that carry addresses.
 pub(super) const PRODUCE_VERSION: i16 = 10;
@@ -16,13 +17,29 @@ pub(super) fn helps(code: ErrorCode) -> bool {
     matches!(code, ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::FENCED_LEADER_EPOCH)
 }
 
-/// The leaders that a response names, with their addresses, each once.
-#[derive(Debug, Default)]
-pub(super) struct Hints {
-    nodes: BTreeMap<i32, Arc<BrokerImage>>,
+/// A leader, as the client's listener has it.
+#[derive(Debug)]
+pub(super) struct Node {
+    pub(super) id: i32,
+    pub(super) host: Str,
+    pub(super) port: u16,
+    pub(super) rack: Option<Str>,
 }
 
-impl Hints {
+/// The leaders that a response names, with their addresses, each once.
+#[derive(Debug)]
+pub(super) struct Hints<'a> {
+    listeners: &'a Listeners,
+    listener: &'a str,
+    nodes: BTreeMap<i32, Node>,
+}
+
+impl<'a> Hints<'a> {
+    /// For a client that has come by `listener`.
+    pub(super) fn new(listeners: &'a Listeners, listener: &'a str) -> Self {
+        Self { listeners, listener, nodes: BTreeMap::new() }
+    }
+
     /// Leader and epoch of a partition; `None` when it has no leader that could be asked.
     pub(super) fn leader(
         &mut self,
@@ -31,12 +48,13 @@ impl Hints {
     ) -> Option<(i32, i32)> {
         let partition = partition?;
         let broker = image.broker(partition.leader)?;
-        self.nodes.entry(broker.id).or_insert_with(|| Arc::clone(broker));
+        let (host, port) = self.listeners.address_of(image, broker, self.listener)?;
+        self.nodes.insert(broker.id, Node { id: broker.id, host, port, rack: broker.rack.clone() });
         Some((partition.leader, partition.leader_epoch))
     }
 
     /// Brokers named so far.
-    pub(super) fn nodes(&self) -> impl Iterator<Item = &BrokerImage> {
-        self.nodes.values().map(|broker| &**broker)
+    pub(super) fn nodes(&self) -> impl Iterator<Item = &Node> {
+        self.nodes.values()
     }
 }

@@ -5,9 +5,7 @@ use std::time::Duration;
 
 use protocol::messages::create_topics_request::CreatableTopic;
 use protocol::messages::metadata_request::MetadataRequestTopic;
-use protocol::messages::metadata_response::{
-    MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
-};
+use protocol::messages::metadata_response::{MetadataResponsePartition, MetadataResponseTopic};
 use protocol::messages::{CreateTopicsRequest, MetadataRequest, MetadataResponse};
 use protocol::{ApiKey, ErrorCode, Str};
 use quorum::MetadataImage;
@@ -57,8 +55,7 @@ pub(crate) async fn handle(
     for topic in topics.iter_mut().filter(|topic| topic.error_code == ErrorCode::NONE.0) {
         topic.topic_authorized_operations = operations;
     }
-    MetadataResponse {
-        brokers: brokers(&image),
+    let mut response = MetadataResponse {
         cluster_id: Some(broker.cluster_id.clone()),
         controller_id: broker.controller_for_clients(),
         topics,
@@ -68,20 +65,10 @@ pub(crate) async fn handle(
             i32::MIN
         },
         ..Default::default()
-    }
-}
-
-fn brokers(image: &MetadataImage) -> Vec<MetadataResponseBroker> {
-    image
-        .brokers()
-        .filter(|broker| !broker.fenced)
-        .map(|broker| MetadataResponseBroker {
-            node_id: broker.id,
-            host: broker.host.clone(),
-            port: i32::from(broker.port),
-            rack: broker.rack.clone(),
-        })
-        .collect()
+    };
+    let listener = (&*broker.listeners, &*ctx.identity.listener);
+    super::reachable::add_brokers(&mut response, &image, listener, version);
+    response
 }
 
 /// Creates the topics that do not exist yet, as a use of them asks for. What cannot be created is answered as unknown

@@ -61,6 +61,7 @@ pub(crate) mod partition_traffic;
 pub(crate) mod produce;
 pub(crate) mod quorum_message;
 pub(crate) mod raft_voters;
+mod reachable;
 pub(crate) mod resource;
 pub(crate) mod streams_group_describe;
 pub(crate) mod streams_group_heartbeat;

@@ -120,7 +120,7 @@ impl Answer {
 
     /// With the leaders of the partitions that this broker does not lead.
     fn named(mut self, broker: &Broker) -> Self {
-        name_leaders(broker, self.ctx.api_version, &mut self.response);
+        name_leaders(broker, &self.ctx, &mut self.response);
         self
     }
 
@@ -130,11 +130,12 @@ impl Answer {
 }
 
 /// Tells a client that asked the wrong broker whom to ask (KIP-951).
-fn name_leaders(broker: &Broker, version: i16, response: &mut ProduceResponse) {
+fn name_leaders(broker: &Broker, ctx: &RequestContext, response: &mut ProduceResponse) {
+    let version = ctx.api_version;
     if version < leader_hint::PRODUCE_VERSION {
         return;
     }
-    let mut hints = Hints::default();
+    let mut hints = Hints::new(&broker.listeners, &ctx.identity.listener);
     let mut image = None;
     for topic in &mut response.responses {
         let wrong = |p: &&mut PartitionProduceResponse| leader_hint::helps(ErrorCode(p.error_code));
@@ -151,7 +152,7 @@ fn name_leaders(broker: &Broker, version: i16, response: &mut ProduceResponse) {
             }
         }
     }
-    let endpoint = |broker: &quorum::image::BrokerImage| NodeEndpoint {
+    let endpoint = |broker: &leader_hint::Node| NodeEndpoint {
         node_id: broker.id,
         host: broker.host.clone(),
         port: i32::from(broker.port),

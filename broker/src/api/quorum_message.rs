@@ -38,10 +38,10 @@ pub(crate) async fn handle(
     let sender = &request.sender_endpoint;
     let has_moved = !sender.host.is_empty()
         && message.from.id == request.node_id
-        && broker.peers.is_new_place(request.node_id, &sender.host, sender.port);
+        && broker.controllers.is_new_place(request.node_id, &sender.host, sender.port);
     if has_moved && broker.quorum.status().await.is_some_and(|status| status.shows_place(&message))
     {
-        broker.peers.announced(request.node_id, &sender.host, sender.port);
+        broker.controllers.announced(request.node_id, &sender.host, sender.port);
     }
     let answered = broker.quorum.message(request.node_id, message);
     match tokio::time::timeout(TIMEOUT, answered).await {

@@ -3,6 +3,7 @@
 //! Any node that answers DescribeQuorum knows who votes and where; the addresses that are configured may be those of a
 //! load balancer. Who votes later is in the metadata log.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,6 +15,7 @@ use tokio_util::sync::CancellationToken;
 use super::quorum_thread::QuorumHandle;
 use super::roles::RolesError;
 use crate::config::Configs;
+use crate::listener::Listeners;
 use crate::peers::{Channel, PeerError, PeerSettings, Peers};
 
 const KEY: &str = "controller.quorum.bootstrap.servers";
@@ -41,6 +43,20 @@ pub(crate) fn servers(configs: &Configs) -> Result<Vec<(String, u16)>, RolesErro
         Some((host.to_owned(), port.parse().ok()?)).filter(|_| !host.is_empty())
     };
     entries.map(|entry| server(entry).ok_or_else(|| RolesError::Server(entry.to_owned()))).collect()
+}
+
+/// Whether the servers name nothing but this node's controller listener, as the properties of a single Kafka node do. There is no cluster
+/// to be found by them.
+pub(crate) fn are_only_this_node(servers: &[(String, u16)], listeners: &Listeners) -> bool {
+    let own = listeners.of_quorum();
+    let is_local =
+        |host: &str| host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
+    let is_own = |(host, port): &(String, u16)| {
+        let is_everywhere = own.addr.ip().is_unspecified() && own.addr.port() == *port;
+        (own.advertised.0 == *host && own.advertised.1 == *port)
+            || (is_everywhere && is_local(host))
+    };
+    own.is_controller && servers.iter().all(is_own)
 }
 
 /// Finds the quorum for a node that knows no leader: one that joins with an empty disk, or whose last known voters have all gone.

@@ -66,7 +66,7 @@ async fn ask(
 ) -> Asked {
     let Ok(envelope) = envelope::wrap(&ctx.identity, request_data) else { return Asked::Refused };
     let left = deadline.saturating_duration_since(Instant::now());
-    let answer = broker.peers.call(node, Channel::Forwarded, VERSION, &envelope, left).await;
+    let answer = broker.controllers.call(node, Channel::Forwarded, VERSION, &envelope, left).await;
     match answer {
         Ok(EnvelopeResponse { error_code: 0, response_data: Some(data) }) => match framed(data) {
             Some(segment) => Asked::Answered(vec![segment]),

@@ -43,7 +43,6 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) struct Registration {
     pub(crate) directory_id: Uuid,
     pub(crate) cluster_id: Str,
-    pub(crate) advertised: (Str, u16),
     pub(crate) rack: Option<Str>,
     /// What the data folder remembers, -1 for nothing.
     pub(crate) previous_broker_epoch: i64,
@@ -85,11 +84,6 @@ impl Lifecycle {
         self.state.send_replace(State::MayStop);
     }
 
-    /// Where others reach this node.
-    pub(crate) fn advertised(&self) -> &(Str, u16) {
-        &self.registration.advertised
-    }
-
     /// Whether clients are served. They wait before that.
     pub(crate) fn is_serving(&self) -> bool {
         self.serving.load(Ordering::Acquire)
@@ -117,9 +111,13 @@ impl Lifecycle {
     async fn live(broker: &Arc<Broker>, stop: &CancellationToken) {
         let lived = async {
             loop {
-                broker.lifecycle.register(broker).await;
+                let incarnation_id = SystemEntropy.uuid();
+                broker.lifecycle.register(broker, incarnation_id).await;
                 broker.lifecycle.catch_up(broker).await;
-                broker.lifecycle.beat(broker).await;
+                tokio::select! {
+                    () = broker.lifecycle.beat(broker) => {}
+                    () = broker.lifecycle.add_endpoints(broker, incarnation_id) => {}
+                }
                 tracing::warn!(
                     "the controller does not know this broker any more; registering again"
                 );
@@ -139,8 +137,7 @@ impl Lifecycle {
     }
 
     /// Registers, however long that takes.
-    async fn register(&self, broker: &Arc<Broker>) {
-        let incarnation_id = SystemEntropy.uuid();
+    async fn register(&self, broker: &Arc<Broker>, incarnation_id: Uuid) {
         loop {
             let request = self.request(broker, incarnation_id);
             match to_controller::call(broker, &request, REQUEST_TIMEOUT).await {
@@ -162,6 +159,27 @@ impl Lifecycle {
         }
     }
 
+    /// A controller of the first release keeps only the first endpoint. The same registration is sent again until a newer one has added
+    /// the others. Never returns.
+    async fn add_endpoints(&self, broker: &Arc<Broker>, incarnation_id: Uuid) {
+        while broker.listeners.iter().count() > 1 {
+            let image = broker.image();
+            let own = image.broker(broker.config.node_id);
+            match own.filter(|own| own.incarnation_id == incarnation_id) {
+                Some(own) if !image.endpoints().of(own).is_empty() => break,
+                Some(_) => {
+                    let request = self.request(broker, incarnation_id);
+                    // The image shows whether it has worked.
+                    to_controller::call(broker, &request, REQUEST_TIMEOUT).await.ok();
+                }
+                None => {}
+            }
+            drop(image);
+            tokio::time::sleep(self.heartbeat_interval).await;
+        }
+        std::future::pending().await
+    }
+
     fn request(&self, broker: &Broker, incarnation_id: Uuid) -> BrokerRegistrationRequest {
         let known = self.broker_epoch.load();
         let features = quorum::features::SUPPORTED.iter().map(|feature| Feature {
@@ -169,16 +187,18 @@ impl Lifecycle {
             min_supported_version: feature.min,
             max_supported_version: feature.max,
         });
+        // The inter-broker listener comes first: it is the address in the registration.
+        let listeners = broker.listeners.iter().map(|listener| Listener {
+            name: listener.name.clone(),
+            host: listener.advertised.0.clone(),
+            port: listener.advertised.1,
+            security_protocol: listener.protocol as i16,
+        });
         BrokerRegistrationRequest {
             broker_id: broker.config.node_id,
             cluster_id: self.registration.cluster_id.clone(),
             incarnation_id,
-            listeners: vec![Listener {
-                name: Str::from("PLAINTEXT"),
-                host: self.registration.advertised.0.clone(),
-                port: self.registration.advertised.1,
-                security_protocol: 0,
-            }],
+            listeners: listeners.collect(),
             features: features.collect(),
             rack: self.registration.rack.clone(),
             log_dirs: vec![self.registration.directory_id],

@@ -14,6 +14,7 @@ use tokio::sync::watch;
 
 use crate::config::Configs;
 use crate::image_cell::ImageCell;
+use crate::listener::Listeners;
 use crate::partition::Partitions;
 use crate::peers::Peers;
 
@@ -82,6 +83,8 @@ pub(crate) struct MetadataApplier {
     pub(crate) newest: Arc<NewestImage>,
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) peers: Arc<Peers>,
+    pub(crate) controllers: Arc<Peers>,
+    pub(crate) listeners: Arc<Listeners>,
     pub(crate) cell: Arc<ImageCell>,
     pub(crate) configs: Arc<Configs>,
     pub(crate) epoch_file: EpochFile,
@@ -100,8 +103,10 @@ impl MetadataApplier {
     fn run(mut self) {
         let mut applied = Applied::default();
         while let Some((image, broker_epoch)) = self.newest.next(&applied) {
-            let registered = image.brokers().map(|b| (b.id, b.host.to_string(), b.port));
-            self.peers.set_addresses(registered);
+            self.peers.set_addresses(self.listeners.brokers(&image));
+            if let Some(name) = self.listeners.controller_name() {
+                self.controllers.set_addresses(self.listeners.addresses(&image, name));
+            }
             let registered = broker_epoch.filter(|epoch| {
                 image.broker(self.node_id).is_some_and(|broker| broker.epoch >= *epoch)
             });

@@ -47,7 +47,8 @@ impl Roles {
         Self::parse(&configs.static_text(KEY))
     }
 
-    fn parse(text: &str) -> Self {
+    /// Reads the value of the config.
+    pub(crate) fn parse(text: &str) -> Self {
         let has = |role: &str| text.split(',').any(|item| item.trim() == role);
         let none = text.trim().is_empty();
         Self { broker: none || has("broker"), controller: none || has("controller") }

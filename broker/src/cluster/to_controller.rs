@@ -105,7 +105,7 @@ async fn attempt<R: ControllerRequest>(
             answer.map_err(|_| "no answer in time".to_owned())?.map_err(|e| e.to_string())
         }
         Some(node) => {
-            let answer = broker.peers.call(node, R::CHANNEL, R::VERSION, request, left).await;
+            let answer = broker.controllers.call(node, R::CHANNEL, R::VERSION, request, left).await;
             answer.map_err(|e| e.to_string())
         }
     }

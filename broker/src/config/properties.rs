@@ -10,6 +10,9 @@ use super::schema::check_served;
 use super::table::{broker_config, broker_configs};
 use super::without_effect;
 
+/// The configs that begin so may differ from listener to listener.
+const OF_LISTENERS: &[&str] = &["ssl.", "sasl.", "connections.max.reauth.ms"];
+
 /// What is wrong with a broker's properties: every fault, not only the first.
 #[derive(Debug, Error, Clone, PartialEq, Eq)]
 #[error("{}", .0.join("; "))]
@@ -50,7 +53,8 @@ fn why_ignored(
         return None;
     }
     let reason = without_effect::of_broker(config);
-    reason.or(of_listener.then_some("There is one listener: set the config without its name."))
+    let is_general = of_listener && !OF_LISTENERS.iter().any(|start| config.starts_with(start));
+    reason.or(is_general.then_some("It holds for all listeners: set it without a listener's name."))
 }
 
 fn fault(key: &str, value: &str, properties: &BTreeMap<String, String>) -> Option<String> {

@@ -18,11 +18,12 @@ pub(super) const GROUPS: &[Group] = &[
         ],
     },
     Group {
-        reason: "Taken from the command line, which has one listener.",
-        keys: &[
-            "advertised.listeners", "broker.id", "controller.listener.names", "early.start.listeners", "inter.broker.listener.name",
-            "listeners", "node.id",
-        ],
+        reason: "The id is that of --node-id or node.id.",
+        keys: &["broker.id"],
+    },
+    Group {
+        reason: "All listeners are open from the start. The requests of clients wait until the broker has the metadata.",
+        keys: &["early.start.listeners"],
     },
     Group {
         reason: "The metadata is in the data folder, --data-dir, which is the first log directory.",
@@ -53,8 +54,8 @@ pub(super) const GROUPS: &[Group] = &[
         keys: &["log.preallocate", "preallocate"],
     },
     Group {
-        reason: "The operating system sizes the buffers of connections, and the queue of those that wait to be accepted (net.core.somaxconn).",
-        keys: &["replica.socket.receive.buffer.bytes", "socket.listen.backlog.size", "socket.receive.buffer.bytes", "socket.send.buffer.bytes"],
+        reason: "The operating system sizes the buffers of connections.",
+        keys: &["replica.socket.receive.buffer.bytes", "socket.receive.buffer.bytes", "socket.send.buffer.bytes"],
     },
     Group {
         reason: "Requests do not queue: a connection is read again when its last request has been handled.",

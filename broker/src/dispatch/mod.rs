@@ -40,7 +40,7 @@ impl Service for Broker {
     }
 
     fn is_node(&self, ip: IpAddr) -> bool {
-        self.peers.is_node(ip)
+        self.peers.is_node(ip) || self.controllers.is_node(ip)
     }
 
     fn connection_refusal(&self, ip: IpAddr) -> Option<std::time::Duration> {
@@ -49,6 +49,7 @@ impl Service for Broker {
 
     fn refused(&self) {
         self.peers.look_up_nodes(self.config.node_id);
+        self.controllers.look_up_nodes(self.config.node_id);
     }
 }
 
@@ -62,7 +63,7 @@ fn receive(
     let call = Call::read(broker, session.identity(), frame.clone())?;
     broker.metrics.request(call.key);
     let api = call.api()?;
-    if !broker.roles.broker && !api.is_served_by_controllers() {
+    if !api.is_served_to(broker, call.identity) {
         return Err(call.not_served());
     }
     let forwards = api.is_forwarded() && !broker.quorum.leads();

@@ -9,6 +9,8 @@ use super::call::Call;
 use crate::api;
 use crate::authorization::rules;
 use crate::connection::{CloseReason, Reply};
+use crate::context::Broker;
+use crate::session::Identity;
 
 /// Brokers offer it to clients.
 const CLIENTS: u8 = 1;
@@ -42,9 +44,12 @@ impl Api {
         TABLE.iter().filter(move |api| api.has(if by_broker { CLIENTS } else { TOOLS }))
     }
 
-    /// Whether a node that is a controller alone answers it.
-    pub(super) fn is_served_by_controllers(&self) -> bool {
-        self.has(TOOLS | NODES)
+    /// Whether the listener by which a client has come serves it.
+    pub(super) fn is_served_to(&self, broker: &Broker, identity: &Identity) -> bool {
+        if self.has(NODES) && !self.has(CLIENTS) {
+            return broker.listeners.serves_quorum(&identity.listener);
+        }
+        self.has(TOOLS | NODES) || broker.is_broker_to(identity)
     }
 
     pub(super) fn is_among_nodes(&self) -> bool {

@@ -33,12 +33,12 @@ use crate::context::Broker;
 use crate::descriptors;
 use crate::handle::BrokerHandle;
 use crate::housekeeping;
-use crate::listener::{self, ListenError};
+use crate::listener;
 use crate::metrics::Metrics;
 use crate::replication::{Replication, ReplicationSettings};
 
 use open::Parts;
-use settings::{advertised, limits, peer_settings, show_arguments};
+use settings::{limits, peer_settings, show_arguments};
 
 impl Broker {
     /// Starts a broker: when this returns, it answers.
@@ -59,17 +59,15 @@ impl Broker {
     ) -> Result<BrokerHandle, StartError> {
         let descriptors = descriptors::raise_limit();
         let mut configs = Configs::new(config.node_id, &config.properties)?;
-        let listener = listener::bind(config.listen).await?;
-        let addr = listener
-            .local_addr()
-            .map_err(|source| ListenError::Other { addr: config.listen, source })?;
-        let advertised = advertised(&config, addr);
         let roles = Roles::of(&configs);
+        let voters = StaticVoters::of(&configs)?;
+        let (listeners, sockets) = listener::open(&config, roles, &voters).await?;
+        let (addr, listeners) = (listeners.primary().addr, Arc::new(listeners));
         let mut further = Vec::new();
         if roles.broker {
             further = directories::further(&configs, &config.data_dir);
         }
-        show_arguments(&mut configs, &config, &further, addr, &advertised);
+        show_arguments(&mut configs, &config, &further, &listeners);
 
         let (shutdown, tasks) = (CancellationToken::new(), TaskTracker::new());
         let readiness = Arc::new(Readiness::default());
@@ -89,8 +87,10 @@ impl Broker {
 
         let (failed, failure) = watch::channel(None);
         let background = (tasks.clone(), shutdown.clone());
-        let servers = bootstrap::servers(&configs)?;
-        let voters = StaticVoters::of(&configs)?;
+        let mut servers = bootstrap::servers(&configs)?;
+        if bootstrap::are_only_this_node(&servers, &listeners) {
+            servers.clear();
+        }
         roles.check(config.node_id, &voters, !servers.is_empty())?;
         let settings = peer_settings(&configs, config.node_id);
         let beginning = Beginning::of(&config, &configs, &voters, &servers, settings).await?;
@@ -102,7 +102,7 @@ impl Broker {
             further,
             config,
             configs: Arc::new(configs),
-            advertised,
+            listeners,
             metrics,
             failed: Arc::new(failed),
             descriptors,
@@ -120,15 +120,18 @@ impl Broker {
                 return Err(error);
             }
         };
-        let accepting = listener::accept(
-            listener,
-            Arc::clone(&broker),
-            limits(&broker.configs),
-            Arc::clone(&broker.metrics),
-            tasks.clone(),
-            shutdown.clone(),
-        );
-        tasks.spawn(accepting);
+        let open = Arc::default();
+        for (listener, socket) in broker.listeners.iter().zip(sockets) {
+            tasks.spawn(listener::accept(
+                (socket, listener.clone()),
+                Arc::clone(&open),
+                Arc::clone(&broker),
+                limits(&broker.configs),
+                Arc::clone(&broker.metrics),
+                tasks.clone(),
+                shutdown.clone(),
+            ));
+        }
         let leaving = CancellationToken::new();
         if roles.broker {
             tasks.spawn(Lifecycle::run(Arc::clone(&broker), leaving.clone(), shutdown.clone()));
@@ -141,7 +144,7 @@ impl Broker {
                 servers,
                 settings: peer_settings(&broker.configs, broker.config.node_id),
                 quorum: broker.quorum.clone(),
-                peers: Arc::clone(&broker.peers),
+                peers: Arc::clone(&broker.controllers),
             };
             tasks.spawn(search.run(shutdown.clone()));
         }

@@ -39,6 +39,7 @@ use crate::group::GroupCoordinator;
 use crate::handle::Threads;
 use crate::image_cell::ImageCell;
 use crate::internal_topics::log::CoordinatorLog;
+use crate::listener::Listeners;
 use crate::metrics::Metrics;
 use crate::partition::{Directories, Directory, LogDirGate, Partitions, Probe};
 use crate::peers::Peers;
@@ -58,7 +59,7 @@ pub(super) struct Parts {
     pub(super) further: Vec<PathBuf>,
     /// Brokers by which the cluster can be found.
     pub(super) servers: Vec<(String, u16)>,
-    pub(super) advertised: (Str, u16),
+    pub(super) listeners: Arc<Listeners>,
     pub(super) metrics: Arc<Metrics>,
     pub(super) failed: Arc<watch::Sender<Option<String>>>,
     /// How many files and sockets the process may have open.
@@ -100,15 +101,21 @@ impl Parts {
         tasks.spawn_on(following, &self.runtime);
         tasks.spawn_on(Arc::clone(&partitions).run_moves(shutdown.clone()), &self.runtime);
         let peers = Arc::new(Peers::new(peer_settings(&self.configs, self.config.node_id)));
-        peers.set_configured(self.voters.addresses().iter().cloned());
+        let controllers = match self.listeners.controller_name() {
+            Some(_) => Arc::new(Peers::new(peer_settings(&self.configs, self.config.node_id))),
+            None => Arc::clone(&peers),
+        };
+        controllers.set_configured(self.voters.addresses().iter().cloned());
         let newest = Arc::new(NewestImage::default());
         let image = Arc::new(ImageCell::default());
-        let quorum = self.quorum(&identity, metadata_disk, &clock, &peers, &newest)?;
+        let quorum = self.quorum(&identity, metadata_disk, &clock, &controllers, &newest)?;
         let applier = MetadataApplier {
             node_id: self.config.node_id,
             newest: Arc::clone(&newest),
             partitions: Arc::clone(&partitions),
             peers: Arc::clone(&peers),
+            controllers: Arc::clone(&controllers),
+            listeners: Arc::clone(&self.listeners),
             cell: Arc::clone(&image),
             configs: Arc::clone(&self.configs),
             epoch_file,
@@ -150,7 +157,9 @@ impl Parts {
             partitions,
             quorum,
             lifecycle,
+            listeners: self.listeners,
             peers,
+            controllers,
             broker_epoch,
             sessions: Sessions::default(),
             reads_near,
@@ -252,7 +261,9 @@ impl Parts {
         if node.voters().is_empty() && self.voters.is_only(node_id) && !has_contacts {
             return Err(RolesError::NobodyToJoin.into());
         }
-        for (id, (host, port)) in known {
+        let by_controller_listener = self.listeners.controller_name().is_some();
+        // They are those of the inter-broker listeners.
+        for (id, (host, port)) in known.into_iter().filter(|_| !by_controller_listener) {
             peers.suggest(id, &host, port);
         }
         let thread = QuorumThread {
@@ -261,7 +272,7 @@ impl Parts {
             messenger: Messenger {
                 node_id,
                 cluster_id: Str::from(identity.cluster_id.clone()),
-                advertised: self.advertised.clone(),
+                advertised: self.listeners.of_quorum().advertised.clone(),
                 peers: Arc::clone(peers),
                 runtime: self.runtime.clone(),
             },
@@ -282,7 +293,6 @@ impl Parts {
         let registration = Registration {
             directory_id: identity.directory_id,
             cluster_id: Str::from(identity.cluster_id.clone()),
-            advertised: self.advertised.clone(),
             rack: rack.map(Str::from),
             previous_broker_epoch,
         };

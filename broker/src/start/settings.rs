@@ -1,6 +1,5 @@
 //! What the parts of a broker need of its configuration.
 
-use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -11,6 +10,7 @@ use quorum::raft::Timing;
 use crate::broker_config::BrokerConfig;
 use crate::config::Configs;
 use crate::connection::Limits;
+use crate::listener::Listeners;
 use crate::peers::PeerSettings;
 
 /// Longest wait for a connection to another node, where `socket.connection.setup.timeout.ms` is not set.
@@ -61,35 +61,20 @@ pub(super) fn controller_settings(configs: &Configs) -> ControllerSettings {
     }
 }
 
-/// The address that clients are given.
-pub(super) fn advertised(config: &BrokerConfig, bound: SocketAddr) -> (Str, u16) {
-    if let Some((host, port)) = &config.advertised {
-        // Port 0 means the one that was bound, whichever that is.
-        return (Str::from(host.clone()), if *port == 0 { bound.port() } else { *port });
-    }
-    if bound.ip().is_unspecified() {
-        // Every address of this machine: its name is what others can use.
-        let name = rustix::system::uname().nodename().to_string_lossy().into_owned();
-        return (Str::from(name), bound.port());
-    }
-    (Str::from(bound.ip().to_string()), bound.port())
-}
-
 /// Puts what the command line says into the configs, where DescribeConfigs finds it.
 pub(super) fn show_arguments(
     configs: &mut Configs,
     config: &BrokerConfig,
     further: &[PathBuf],
-    bound: SocketAddr,
-    advertised: &(Str, u16),
+    listeners: &Listeners,
 ) {
-    let (host, port) = advertised;
     configs.show("node.id", config.node_id.to_string());
     let directories = std::iter::once(&config.data_dir).chain(further);
     let directories: Vec<_> = directories.map(|dir| dir.display().to_string()).collect();
     configs.show("log.dirs", directories.join(","));
-    configs.show("listeners", format!("PLAINTEXT://{bound}"));
-    configs.show("advertised.listeners", format!("PLAINTEXT://{host}:{port}"));
+    let (bound, advertised) = listeners.as_configs();
+    configs.show("listeners", bound);
+    configs.show("advertised.listeners", advertised);
 }
 
 pub(super) fn limits(configs: &Configs) -> Limits {

@@ -17,6 +17,7 @@ mod group_migration;
 mod groups;
 mod idempotence;
 mod join;
+mod listeners;
 mod log_dirs;
 mod long_poll;
 mod lost_volume;

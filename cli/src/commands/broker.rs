@@ -1,10 +1,12 @@
 //! `vltava broker`: one broker in the foreground.
 
-use std::net::SocketAddr;
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use ::broker::{Broker, BrokerConfig};
+use anyhow::Context;
 use clap::{ArgAction, Args};
 
 use crate::{properties, rack, shutdown};
@@ -12,6 +14,7 @@ use crate::{properties, rack, shutdown};
 const EXAMPLES: &str = "\
 Examples:
   vltava broker --data-dir ./data
+  vltava broker --config server.properties
   vltava broker --node-id 1 --data-dir /var/lib/vltava/data --listen 0.0.0.0:9092 \\
       --advertise broker-1.example.com:9092 --config broker.properties
   vltava broker --data-dir ./data --set num.partitions=3
@@ -21,22 +24,26 @@ Examples:
 /// The broker setting that [`BrokerArgs::join_only`] turns off.
 const FOUND: &str = "controller.quorum.found.enable";
 
+/// Where a broker listens if neither `--listen` nor `listeners` says it.
+const LISTEN: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 9092);
+
 /// Run a broker
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct BrokerArgs {
-    /// The broker's id in its cluster
-    #[arg(long, default_value_t = 0, value_name = "N", value_parser = clap::value_parser!(i32).range(0..))]
-    node_id: i32,
+    /// The broker's id in its cluster; without it 0, or the setting node.id where the settings' listeners are used
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(0..))]
+    node_id: Option<i32>,
     /// Id of the cluster that the data must belong to; without it the data's own, or a new one
     #[arg(long, value_name = "ID")]
     cluster_id: Option<String>,
-    /// Where topics and metadata are kept; the setting log.dirs adds further directories for topics
-    #[arg(long, value_name = "DIR")]
-    data_dir: PathBuf,
-    /// Address for Kafka clients
-    #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:9092")]
-    listen: SocketAddr,
+    /// Where topics and metadata are kept; the setting log.dirs adds further directories for topics. Without it, the first of log.dirs
+    #[arg(long, value_name = "DIR", required_unless_present = "config")]
+    data_dir: Option<PathBuf>,
+    /// Address for Kafka clients; of several listeners, that of the inter-broker listener. Without it 127.0.0.1:9092, or the one in the
+    /// setting listeners where that is used
+    #[arg(long, value_name = "IP:PORT")]
+    listen: Option<SocketAddr>,
     /// Address that clients are told, where it differs from the one listened on
     #[arg(long, value_name = "HOST:PORT", value_parser = host_and_port)]
     advertise: Option<(String, u16)>,
@@ -73,13 +80,28 @@ pub(crate) async fn run(args: BrokerArgs) -> anyhow::Result<ExitCode> {
     if args.join_only {
         settings.insert(FOUND.to_owned(), "false".to_owned());
     }
+    let is_by_settings = args.data_dir.is_none();
+    let data_dir = match args.data_dir {
+        Some(dir) => dir,
+        None => first_log_dir(&settings)?,
+    };
+    if is_by_settings {
+        settings
+            .entry("plaintext.listeners.enable".to_owned())
+            .or_insert_with(|| "true".to_owned());
+    }
+    ::broker::config::check_broker_configs(&settings)?;
+    let listed = ::broker::listen_address(&settings).await?;
+    // The first release took neither from the settings, and a data folder belongs to one id.
+    let node_id = settings.get("node.id").filter(|_| is_by_settings || listed.is_some());
+    let node_id = node_id.and_then(|id| id.trim().parse().ok());
     let config = BrokerConfig {
-        node_id: args.node_id,
+        node_id: args.node_id.or(node_id).unwrap_or(0),
         cluster_id: args.cluster_id,
-        listen: args.listen,
+        listen: args.listen.or(listed).unwrap_or(LISTEN),
         advertised: args.advertise,
         admin_listen: args.admin_listen,
-        data_dir: args.data_dir,
+        data_dir,
         properties: settings,
     };
     let broker = match Broker::start_unless(stop.clone(), config).await {
@@ -100,6 +122,12 @@ pub(crate) async fn run(args: BrokerArgs) -> anyhow::Result<ExitCode> {
     broker.shutdown().await?;
     tracing::info!("the broker has stopped");
     Ok(ExitCode::SUCCESS)
+}
+
+fn first_log_dir(settings: &BTreeMap<String, String>) -> anyhow::Result<PathBuf> {
+    let list = settings.get("log.dirs").or_else(|| settings.get("log.dir"));
+    let first = list.and_then(|list| list.split(',').map(str::trim).find(|dir| !dir.is_empty()));
+    first.map(PathBuf::from).context("say where the data is kept: give --data-dir, or set log.dirs")
 }
 
 /// A variable that comes from a ConfigMap may be there and empty.

@@ -17,6 +17,7 @@ mod drain_leaders;
 mod elect_leaders;
 mod election;
 mod eligible;
+mod endpoints;
 mod fence_brokers;
 mod fencing;
 mod heartbeat;
@@ -54,6 +55,7 @@ pub use credentials::{AddInitialUsers, AlterCredentials, CredentialChange, Crede
 pub use delete_topics::{DeleteTopicError, DeleteTopics, TopicRef};
 pub use drain_leaders::{DrainLeaders, Drained};
 pub use elect_leaders::{ElectError, ElectLeaders, Elections};
+pub use endpoints::RegisterWithEndpoints;
 pub use fence_brokers::{FenceBroker, FenceDeadBrokers, FenceSilentBrokers};
 pub use heartbeat::{BrokerHeartbeat, HeartbeatAnswer, HeartbeatError};
 pub use names::{NameError, check_topic_name};

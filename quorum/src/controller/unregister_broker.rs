@@ -64,6 +64,7 @@ impl Command for UnregisterBroker {
         let mut draft = Draft::of(controller);
         fencing::unregistered(controller, &mut draft, broker_id);
         draft.add(vec![MetadataRecord::UnregisterBroker { broker_id }]);
+        draft.add(controller.image.endpoints().removal(broker_id).into_iter().collect());
         controller.sessions.forget(broker_id);
         draft.decision(false, Ok(()))
     }

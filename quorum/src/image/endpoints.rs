@@ -1,14 +1,108 @@
 //! The listeners of brokers, as [`crate::table::Table::Endpoints`] has them.
+//!
+//! A broker with one listener has no row: its registration says all. A row holds for one registration, because a controller of the first
+//! release registers and unregisters brokers without touching their rows.
 
+use std::collections::BTreeMap;
+
+use protocol::Str;
+use serde::{Deserialize, Serialize};
+
+use super::BrokerImage;
 use crate::record::MetadataRecord;
+use crate::table::Table;
+
+/// Where the clients of one listener reach a broker.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Endpoint {
+    /// The listener's name.
+    pub listener: Str,
+    /// As advertised.
+    pub host: Str,
+    /// As advertised.
+    pub port: u16,
+}
+
+impl Endpoint {
+    /// Copies the texts, so that it holds no request's memory.
+    pub fn new(listener: &str, host: &str, port: u16) -> Self {
+        Self { listener: Str::copy(listener), host: Str::copy(host), port }
+    }
+}
+
+/// The value of a row; the key is the broker's id.
+#[derive(Debug, Serialize, Deserialize)]
+struct Row {
+    broker_epoch: i64,
+    /// Listener, host, port.
+    endpoints: Vec<(String, String, u16)>,
+}
 
 /// The listeners of brokers.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct EndpointsImage {}
+pub struct EndpointsImage {
+    /// By broker, with the epoch of the registration.
+    brokers: BTreeMap<i32, (i64, Vec<Endpoint>)>,
+}
 
 impl EndpointsImage {
-    /// Takes up a row, or its removal.
-    pub(super) fn apply(&mut self, _key: &str, _value: Option<&str>) {}
+    /// The endpoints of a broker's present registration; none if it has only one, or a controller of the first release has registered it.
+    pub fn of(&self, broker: &BrokerImage) -> &[Endpoint] {
+        match self.brokers.get(&broker.id) {
+            Some((epoch, endpoints)) if *epoch == broker.epoch => endpoints,
+            _ => &[],
+        }
+    }
 
-    pub(super) fn to_records(&self, _records: &mut Vec<MetadataRecord>) {}
+    /// The one of [`EndpointsImage::of`] that has this listener's name.
+    pub fn get(&self, broker: &BrokerImage, listener: &str) -> Option<&Endpoint> {
+        self.of(broker).iter().find(|endpoint| endpoint.listener == listener)
+    }
+
+    /// The record after which a registration has these endpoints, if one is needed.
+    pub(crate) fn change(
+        &self,
+        broker_id: i32,
+        broker_epoch: i64,
+        endpoints: &[Endpoint],
+    ) -> Option<MetadataRecord> {
+        if endpoints.len() <= 1 {
+            return self.removal(broker_id);
+        }
+        let known = self.brokers.get(&broker_id);
+        let is_same = known.is_some_and(|(epoch, of)| *epoch == broker_epoch && of == endpoints);
+        (!is_same).then(|| record(broker_id, broker_epoch, endpoints))
+    }
+
+    /// The record that removes a broker's row, if it has one.
+    pub(crate) fn removal(&self, broker_id: i32) -> Option<MetadataRecord> {
+        let has_row = self.brokers.contains_key(&broker_id);
+        has_row.then(|| Table::Endpoints.remove(broker_id.to_string()))
+    }
+
+    /// Takes up a row, or its removal.
+    pub(super) fn apply(&mut self, key: &str, value: Option<&str>) {
+        let Ok(broker_id) = key.parse() else { return };
+        let Some(row) = value.and_then(Table::read::<Row>) else {
+            self.brokers.remove(&broker_id);
+            return;
+        };
+        let endpoints = row.endpoints.iter();
+        let endpoints =
+            endpoints.map(|(listener, host, port)| Endpoint::new(listener, host, *port));
+        self.brokers.insert(broker_id, (row.broker_epoch, endpoints.collect()));
+    }
+
+    pub(super) fn to_records(&self, records: &mut Vec<MetadataRecord>) {
+        let rows = self.brokers.iter();
+        records.extend(rows.map(|(id, (epoch, endpoints))| record(*id, *epoch, endpoints)));
+    }
+}
+
+fn record(broker_id: i32, broker_epoch: i64, endpoints: &[Endpoint]) -> MetadataRecord {
+    let endpoints = endpoints.iter();
+    let endpoints = endpoints.map(|of| (of.listener.to_string(), of.host.to_string(), of.port));
+    let row = Row { broker_epoch, endpoints: endpoints.collect() };
+    Table::Endpoints.set(broker_id.to_string(), &row)
 }

@@ -17,7 +17,7 @@ use thiserror::Error;
 
 pub use acls::AclsImage;
 pub use credentials::CredentialsImage;
-pub use endpoints::EndpointsImage;
+pub use endpoints::{Endpoint, EndpointsImage};
 pub use quotas::QuotasImage;
 pub use tokens::TokensImage;
 pub(crate) use topics::effective_min_isr;

@@ -4,7 +4,6 @@ use protocol::ErrorCode;
 use protocol::messages::FetchResponse;
 use protocol::messages::fetch_request::FetchPartition;
 use protocol::messages::fetch_response::{LeaderIdAndEpoch, NodeEndpoint, PartitionData};
-use quorum::image::BrokerImage;
 
 use super::super::leader_hint::{self, Hints};
 use super::Fetch;
@@ -17,7 +16,7 @@ impl Fetch {
         if self.ctx.api_version < leader_hint::FETCH_VERSION {
             return;
         }
-        let mut hints = Hints::default();
+        let mut hints = Hints::new(&self.broker.listeners, &self.ctx.identity.listener);
         let mut image = None;
         for topic in &mut response.responses {
             let wrong = |p: &&mut PartitionData| leader_hint::helps(ErrorCode(p.error_code));
@@ -30,7 +29,7 @@ impl Fetch {
                 }
             }
         }
-        let endpoint = |broker: &BrokerImage| NodeEndpoint {
+        let endpoint = |broker: &leader_hint::Node| NodeEndpoint {
             node_id: broker.id,
             host: broker.host.clone(),
             port: i32::from(broker.port),

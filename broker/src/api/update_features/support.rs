@@ -62,7 +62,9 @@ async fn ask(broker: &Broker, node: i32) -> Result<BTreeMap<String, i16>, PeerEr
         client_software_name: Str::from("vltava"),
         client_software_version: Str::from(env!("CARGO_PKG_VERSION")),
     };
-    let asked = broker.peers.call(node, Channel::Control, FEATURES_VERSION, &request, ASK_TIMEOUT);
+    let is_broker = broker.image().broker(node).is_some();
+    let peers = if is_broker { &broker.peers } else { &broker.controllers };
+    let asked = peers.call(node, Channel::Control, FEATURES_VERSION, &request, ASK_TIMEOUT);
     let features = asked.await?.supported_features.into_iter();
     Ok(features.map(|of| (of.name.to_string(), of.max_version)).collect())
 }

@@ -1,7 +1,7 @@
 //! Configs of a broker: listeners, connections, threads, quotas, metrics.
 
 use crate::config::def::ConfigDef;
-use crate::config::def::Kind::{Class, Int, List, Long, Text};
+use crate::config::def::Kind::{Boolean, Class, Int, List, Long, Text};
 use crate::config::def::Update::{ClusterWide, PerBroker, ReadOnly};
 use crate::config::def::Valid::{Any, AtLeast, NumberOfHosts};
 
@@ -238,6 +238,15 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         valid: AtLeast(1),
         update: ClusterWide,
         doc: "Number of fetcher threads used to replicate records from each source broker. The total number of fetchers on each broker is bound by `num.replica.fetchers` multiplied by the number of brokers in the cluster.Increasing this value can increase the degree of I/O parallelism in the follower and leader broker at the cost of higher CPU and memory utilization.",
+    },
+    // Not in Kafka.
+    ConfigDef {
+        name: "plaintext.listeners.enable",
+        kind: Boolean,
+        default: Some("false"),
+        valid: Any,
+        update: ReadOnly,
+        doc: "Whether listeners, advertised.listeners and controller.listener.names are used although no listener has TLS or SASL. Otherwise such a broker has one listener, that of --listen. It is true for a broker that is started without --data-dir.",
     },
     ConfigDef {
         name: "queued.max.request.bytes",

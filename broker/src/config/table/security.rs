@@ -496,6 +496,15 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         update: ReadOnly,
         doc: "Indicates whether changes to the certificate distinguished name should be allowed during a dynamic reconfiguration of certificates or not.",
     },
+    // Not in Kafka.
+    ConfigDef {
+        name: "ssl.allow.plaintext",
+        kind: Boolean,
+        default: Some("false"),
+        valid: Any,
+        update: ReadOnly,
+        doc: "Whether a listener with TLS also serves connections without it, as User:ANONYMOUS. Set for the inter-broker listener, links to other nodes also fall back to plain text: so a running cluster changes to TLS on the same port.",
+    },
     ConfigDef {
         name: "ssl.allow.san.changes",
         kind: Boolean,

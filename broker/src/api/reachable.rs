@@ -1,0 +1,51 @@
+//! What Metadata says of brokers that do not have the listener by which the client has come.
+
+use protocol::ErrorCode;
+use protocol::messages::MetadataResponse;
+use protocol::messages::metadata_response::MetadataResponseBroker;
+use quorum::MetadataImage;
+
+use crate::listener::Listeners;
+
+/// First version whose clients know LISTENER_NOT_FOUND.
+const LISTENER_NOT_FOUND_VERSION: i16 = 6;
+
+/// Names the brokers that have the listener, and marks the replicas on the others as offline.
+pub(super) fn add_brokers(
+    response: &mut MetadataResponse,
+    image: &MetadataImage,
+    (listeners, listener): (&Listeners, &str),
+    version: i16,
+) {
+    let mut without = Vec::new();
+    for broker in image.brokers().filter(|broker| !broker.fenced) {
+        match listeners.address_of(image, broker, listener) {
+            Some((host, port)) => response.brokers.push(MetadataResponseBroker {
+                node_id: broker.id,
+                host,
+                port: i32::from(port),
+                rack: broker.rack.clone(),
+            }),
+            None => without.push(broker.id),
+        }
+    }
+    if without.is_empty() {
+        return;
+    }
+    if without.contains(&response.controller_id) {
+        // Every broker passes on what the controller decides.
+        response.controller_id = response.brokers.first().map_or(-1, |broker| broker.node_id);
+    }
+    let code = if version >= LISTENER_NOT_FOUND_VERSION {
+        ErrorCode::LISTENER_NOT_FOUND
+    } else {
+        ErrorCode::LEADER_NOT_AVAILABLE
+    };
+    for partition in response.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+        let offline = partition.replica_nodes.iter().filter(|id| without.contains(id));
+        partition.offline_replicas.extend(offline);
+        if without.contains(&partition.leader_id) {
+            (partition.leader_id, partition.error_code) = (-1, code.0);
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! Which listeners go together, and with a node's roles.
+
+use std::net::IpAddr;
+
+use super::layout::Layout;
+use super::syntax::Entry;
+use crate::cluster::Roles;
+
+/// The first rule that the listeners break.
+pub(super) fn check(layout: &Layout, roles: Roles) -> Result<(), String> {
+    check_ports(&layout.listeners)?;
+    check_roles(layout, roles)?;
+    for Entry { name, host, .. } in &layout.advertised {
+        if layout.entry(name).is_none() && name != layout.primary(roles) {
+            return Err(format!("advertised.listeners has {name}, which is not in listeners"));
+        }
+        if host.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified()) {
+            return Err(format!(
+                "advertised.listeners: no client can connect to {host}; give {name} a name or an address of this machine"
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Two listeners may share a port only if one has an IPv4 address and the other an IPv6 address.
+fn check_ports(listeners: &[Entry]) -> Result<(), String> {
+    let is_v4 = |entry: &Entry| entry.host.parse::<IpAddr>().ok().map(|ip| ip.is_ipv4());
+    for (at, one) in listeners.iter().enumerate().filter(|(_, entry)| entry.port != 0) {
+        for other in listeners.iter().take(at).filter(|other| other.port == one.port) {
+            if is_v4(one).zip(is_v4(other)).is_none_or(|(one, other)| one == other) {
+                let (port, one, other) = (one.port, &one.name, &other.name);
+                return Err(format!("listeners: {other} and {one} have the same port, {port}"));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn check_roles(layout: &Layout, roles: Roles) -> Result<(), String> {
+    let inter_broker = &layout.inter_broker;
+    if roles.broker && layout.is_of_controllers(inter_broker) {
+        return Err(format!(
+            "{inter_broker} is the inter-broker listener, so controller.listener.names must not have it"
+        ));
+    }
+    let primary = layout.primary(roles);
+    if primary == inter_broker && !layout.listeners.is_empty() && layout.entry(primary).is_none() {
+        return Err(format!(
+            "listeners does not have the inter-broker listener, {primary}: add it, or name another one in inter.broker.listener.name"
+        ));
+    }
+    for Entry { name, .. } in &layout.listeners {
+        if !roles.controller && layout.is_of_controllers(name) {
+            return Err(format!(
+                "listeners has the controller listener {name}, but process.roles does not have controller"
+            ));
+        }
+        if !roles.broker && !layout.is_of_controllers(name) && name != primary {
+            return Err(format!(
+                "listeners has {name}, but a node that is a controller alone has only the listeners in controller.listener.names"
+            ));
+        }
+    }
+    let is_by_flags = !roles.broker && layout.listeners.is_empty();
+    match layout.controllers.first().filter(|_| roles.controller && !is_by_flags) {
+        Some(name) if layout.entry(name).is_none() => {
+            Err(format!("listeners does not have the controller listener, {name}"))
+        }
+        _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use transport::SecurityProtocol;
+
+    use super::*;
+
+    const BOTH: Roles = Roles { broker: true, controller: true };
+    const KAFKAS: &str =
+        "listeners=PLAINTEXT://:9092,CONTROLLER://:9093 controller.listener.names=CONTROLLER";
+
+    fn layout(lines: &str, roles: Roles) -> Result<Option<Layout>, String> {
+        let pairs = lines.split(' ').filter_map(|line| line.split_once('='));
+        Layout::of(&pairs.map(|(key, value)| (key.into(), value.into())).collect(), roles)
+    }
+
+    #[test]
+    fn plain_listeners_are_used_only_on_request() {
+        assert_eq!(layout("", BOTH), Ok(None));
+        assert_eq!(layout(KAFKAS, BOTH), Ok(None));
+        let asked = layout(&format!("{KAFKAS} plaintext.listeners.enable=true"), BOTH);
+        assert_eq!(asked.unwrap().unwrap().listeners.len(), 2);
+        let alone = layout("security.inter.broker.protocol=SSL", BOTH).unwrap().unwrap();
+        assert_eq!(alone.protocol(alone.primary(BOTH)), SecurityProtocol::Ssl);
+    }
+
+    #[test]
+    fn what_kafka_refuses_is_refused() {
+        let ssl = "inter.broker.listener.name=SSL listener.security.protocol.map=C:SSL";
+        let (broker, controller) =
+            (Roles { controller: false, ..BOTH }, Roles { broker: false, ..BOTH });
+        for (lines, roles, expected) in [
+            ("listeners=SASL_SLL://:1", BOTH, "no security protocol for the listener SASL_SLL"),
+            ("listeners=SSL://:1,D://:2 controller.listener.names=D", BOTH, "the listener D"),
+            ("listeners=SSL://:1,SASL_SSL://:1", BOTH, "the same port"),
+            ("listeners=SASL_SSL://:1", BOTH, "does not have the inter-broker listener"),
+            ("security.inter.broker.protocol=SSL", BOTH, "only one of"),
+            ("listeners=SSL://:1 advertised.listeners=C://a:1", BOTH, "not in listeners"),
+            ("listeners=SSL://:1 advertised.listeners=SSL://0.0.0.0:1", BOTH, "no client"),
+            ("listeners=SSL://:1 controller.listener.names=SSL", BOTH, "must not have it"),
+            ("listeners=SSL://:1 controller.listener.names=C", BOTH, "the controller listener"),
+            ("listeners=SSL://:1,C://:2 controller.listener.names=C", broker, "process.roles"),
+            ("listeners=SSL://:1,C://:2 controller.listener.names=C", controller, "alone"),
+        ] {
+            let error = layout(&format!("{ssl} {lines}"), roles).unwrap_err();
+            assert!(error.contains(expected), "{lines}: {error}");
+        }
+        let twins = format!("{ssl} listeners=SSL://127.0.0.1:1,C://[::1]:1");
+        assert!(layout(&twins, BOTH).is_ok());
+    }
+}

@@ -1,0 +1,116 @@
+//! [`Layout`]: the listeners that a broker's properties ask for.
+
+use std::collections::BTreeMap;
+
+use transport::SecurityProtocol;
+
+use super::checks;
+use super::syntax::{self, Entry};
+use crate::cluster::Roles;
+
+/// The first release ignored the keys of listeners. Properties with none but plain listeners still mean that, unless this is true.
+pub(crate) const PLAINTEXT_LISTENERS: &str = "plaintext.listeners.enable";
+
+const MAP: &str = "listener.security.protocol.map";
+const INTER_BROKER_NAME: &str = "inter.broker.listener.name";
+const INTER_BROKER_PROTOCOL: &str = "security.inter.broker.protocol";
+
+/// Names and addresses of listeners, checked as Kafka checks them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Layout {
+    /// `listeners`; empty where [`crate::BrokerConfig::listen`] is the only one.
+    pub(super) listeners: Vec<Entry>,
+    /// `advertised.listeners`.
+    pub(super) advertised: Vec<Entry>,
+    pub(super) inter_broker: String,
+    /// `controller.listener.names`; nodes reach controllers by the first.
+    pub(super) controllers: Vec<String>,
+    /// Has every name above.
+    protocols: BTreeMap<String, SecurityProtocol>,
+}
+
+impl Default for Layout {
+    fn default() -> Self {
+        Self {
+            listeners: Vec::new(),
+            advertised: Vec::new(),
+            inter_broker: SecurityProtocol::Plaintext.name().to_owned(),
+            controllers: Vec::new(),
+            protocols: BTreeMap::new(),
+        }
+    }
+}
+
+impl Layout {
+    /// Reads the properties; `None` where their listeners are not used, see [`PLAINTEXT_LISTENERS`].
+    pub(super) fn of(
+        properties: &BTreeMap<String, String>,
+        roles: Roles,
+    ) -> Result<Option<Self>, String> {
+        let text = |key: &str| properties.get(key).map_or("", |value| value.trim());
+        let inter_broker = [text(INTER_BROKER_NAME), text(INTER_BROKER_PROTOCOL)];
+        let named = inter_broker.into_iter().find(|name| !name.is_empty());
+        let controllers: Vec<String> = syntax::names(text("controller.listener.names")).collect();
+        let mut layout = Self { controllers, ..Self::default() };
+        if let Some(name) = named {
+            layout.inter_broker = name.to_ascii_uppercase();
+        }
+        layout.protocols = layout.protocols_of(text("listeners"), text(MAP))?;
+        let is_plain = layout.protocols.values().all(|of| *of == SecurityProtocol::Plaintext);
+        if is_plain && !text(PLAINTEXT_LISTENERS).eq_ignore_ascii_case("true") {
+            return Ok(None);
+        }
+        if inter_broker.iter().all(|name| !name.is_empty()) {
+            return Err(format!("set only one of {INTER_BROKER_NAME} and {INTER_BROKER_PROTOCOL}"));
+        }
+        layout.listeners = syntax::entries("listeners", text("listeners"))?;
+        layout.advertised = syntax::entries("advertised.listeners", text("advertised.listeners"))?;
+        checks::check(&layout, roles)?;
+        Ok(Some(layout))
+    }
+
+    /// The protocol of each name that is used.
+    fn protocols_of(
+        &self,
+        listeners: &str,
+        map: &str,
+    ) -> Result<BTreeMap<String, SecurityProtocol>, String> {
+        let map = syntax::protocols(map)?;
+        let mut used: Vec<String> = syntax::names(listeners).collect();
+        used.extend(self.controllers.iter().chain([&self.inter_broker]).cloned());
+        let known = |name: &str| map.get(name).copied().or_else(|| SecurityProtocol::named(name));
+        // As in Kafka, a controller listener needs no map as long as nothing else is protected.
+        let is_plain = map.is_empty()
+            && used
+                .iter()
+                .filter_map(|name| known(name))
+                .all(|of| of == SecurityProtocol::Plaintext);
+        let protocol = |name: &String| {
+            let by_default = is_plain && self.controllers.contains(name);
+            match known(name).or(by_default.then_some(SecurityProtocol::Plaintext)) {
+                Some(protocol) => Ok((name.clone(), protocol)),
+                None => Err(format!("{MAP} has no security protocol for the listener {name}")),
+            }
+        };
+        used.iter().map(protocol).collect()
+    }
+
+    /// The protocol of a name that is used.
+    pub(super) fn protocol(&self, name: &str) -> SecurityProtocol {
+        self.protocols.get(name).copied().unwrap_or_default()
+    }
+
+    /// The listener whose addresses [`crate::BrokerConfig`] has.
+    pub(super) fn primary(&self, roles: Roles) -> &str {
+        self.controllers.first().filter(|_| !roles.broker).unwrap_or(&self.inter_broker)
+    }
+
+    /// What `listeners` says of a listener.
+    pub(super) fn entry(&self, name: &str) -> Option<&Entry> {
+        self.listeners.iter().find(|entry| entry.name == name)
+    }
+
+    pub(super) fn is_of_controllers(&self, name: &str) -> bool {
+        self.controllers.iter().any(|of| of == name)
+    }
+}

@@ -1,0 +1,166 @@
+//! [`Listeners`]: this node's listeners, and where the clients of each find the other brokers.
+
+use std::fmt;
+use std::net::SocketAddr;
+
+use super::Properties;
+use protocol::Str;
+use quorum::MetadataImage;
+use quorum::image::BrokerImage;
+use transport::SecurityProtocol;
+
+use super::syntax;
+
+/// One named listener that is open.
+#[derive(Clone)]
+pub(crate) struct Listener {
+    /// In upper case.
+    pub(crate) name: Str,
+    pub(crate) protocol: SecurityProtocol,
+    /// The broker's properties, with those of `listener.name.<name>.` laid over them without that prefix.
+    pub(crate) properties: Properties,
+    /// `controller.listener.names` has it: it serves what a controller serves.
+    pub(crate) is_controller: bool,
+    pub(crate) addr: SocketAddr,
+    /// Host and port that its clients are given.
+    pub(crate) advertised: (Str, u16),
+}
+
+impl fmt::Debug for Listener {
+    /// The properties have passwords.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} ({}) on {}", self.name, self.protocol, self.addr)
+    }
+}
+
+/// All listeners of this node.
+#[derive(Debug, Clone)]
+pub(crate) struct Listeners {
+    pub(super) primary: Listener,
+    pub(super) others: Vec<Listener>,
+    pub(super) inter_broker: Str,
+    /// The listener by which nodes reach controllers, if it is not the inter-broker listener. A broker alone does not have it.
+    pub(super) controller: Option<Str>,
+}
+
+impl Listeners {
+    /// The listener of this name, which is in upper case.
+    pub(crate) fn get(&self, name: &str) -> Option<&Listener> {
+        self.iter().find(|listener| listener.name == name)
+    }
+
+    /// All of them, [`Listeners::primary`] first.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Listener> {
+        std::iter::once(&self.primary).chain(&self.others)
+    }
+
+    /// The inter-broker listener; on a node that is a controller alone, the controller listener.
+    pub(crate) fn primary(&self) -> &Listener {
+        &self.primary
+    }
+
+    /// The name of the listener by which nodes reach controllers, if it is not the inter-broker listener.
+    pub(crate) fn controller_name(&self) -> Option<&Str> {
+        self.controller.as_ref()
+    }
+
+    /// The listener at which other nodes reach this one as a member of the quorum.
+    pub(crate) fn of_quorum(&self) -> &Listener {
+        self.controller.as_ref().and_then(|name| self.get(name)).unwrap_or(&self.primary)
+    }
+
+    /// Whether `controller.listener.names` has this listener.
+    pub(crate) fn is_controller(&self, name: &str) -> bool {
+        self.controller.is_some() && self.get(name).is_some_and(|listener| listener.is_controller)
+    }
+
+    /// Whether votes, registrations and forwarded requests may come by this listener.
+    pub(crate) fn serves_quorum(&self, name: &str) -> bool {
+        if self.controller.is_some() { self.is_controller(name) } else { self.primary.name == name }
+    }
+
+    /// Where a client of the listener `name` finds a broker; `None` if that has no such listener. Inter-broker listeners lead to each
+    /// other whatever they are called, so that a rolling restart may rename them.
+    pub(crate) fn address_of(
+        &self,
+        image: &MetadataImage,
+        broker: &BrokerImage,
+        name: &str,
+    ) -> Option<(Str, u16)> {
+        // This node's own requests come by no listener.
+        let is_inter_broker = self.inter_broker == name || name.is_empty();
+        match image.endpoints().get(broker, name) {
+            Some(endpoint) => Some((endpoint.host.clone(), endpoint.port)),
+            None => is_inter_broker.then(|| (broker.host.clone(), broker.port)),
+        }
+    }
+
+    /// Where this node reaches the brokers: id, host, port.
+    pub(crate) fn brokers(&self, image: &MetadataImage) -> Vec<(i32, String, u16)> {
+        self.addresses(image, &self.inter_broker)
+    }
+
+    /// Where the registered brokers have the listener `name`.
+    pub(crate) fn addresses(&self, image: &MetadataImage, name: &str) -> Vec<(i32, String, u16)> {
+        let located = image.brokers().filter_map(|broker| {
+            let (host, port) = self.address_of(image, broker, name)?;
+            Some((broker.id, host.to_string(), port))
+        });
+        located.collect()
+    }
+
+    /// The values of `listeners` and of `advertised.listeners` that say what is served.
+    pub(crate) fn as_configs(&self) -> (String, String) {
+        let list =
+            |item: fn(&Listener) -> String| self.iter().map(item).collect::<Vec<_>>().join(",");
+        (
+            list(|of| format!("{}://{}", of.name, of.addr)),
+            list(|of| syntax::item(&of.name, &of.advertised.0, of.advertised.1)),
+        )
+    }
+}
+
+/// The properties as they hold for one listener.
+pub(super) fn properties_of(
+    all: &Properties,
+    name: &str,
+    protocol: SecurityProtocol,
+) -> Properties {
+    let general = all.iter().filter(|(key, _)| !key.starts_with("listener.name."));
+    let mut properties: Properties = general.map(|(k, v)| (k.clone(), v.clone())).collect();
+    if protocol.has_sasl() {
+        // KIP-684: a listener with SASL asks for certificates only if its own key says so.
+        properties.remove("ssl.client.auth");
+    }
+    // Without a prefix they limit all listeners together.
+    properties.remove("max.connections");
+    properties.remove("max.connection.creation.rate");
+    let prefix = format!("listener.name.{}.", name.to_ascii_lowercase());
+    for (key, value) in all {
+        let split = key.split_at_checked(prefix.len());
+        if let Some((_, key)) = split.filter(|(start, _)| start.eq_ignore_ascii_case(&prefix)) {
+            properties.insert(key.to_owned(), value.clone());
+        }
+    }
+    properties
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_listeners_own_keys_win() {
+        let all = [
+            ("ssl.client.auth", "required"),
+            ("ssl.keystore.type", "PEM"),
+            ("listener.name.a.ssl.keystore.type", "PKCS12"),
+            ("listener.name.ab.ssl.client.auth", "none"),
+        ];
+        let all: Properties = all.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
+        let of_a = properties_of(&all, "A", SecurityProtocol::Ssl);
+        assert_eq!(of_a.values().collect::<Vec<_>>(), ["required", "PKCS12"]);
+        let with_sasl = properties_of(&all, "B", SecurityProtocol::SaslSsl);
+        assert_eq!(with_sasl.values().collect::<Vec<_>>(), ["PEM"]);
+    }
+}

@@ -1,0 +1,140 @@
+//! Opens the listeners that a broker is configured with.
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+
+use super::Properties;
+use protocol::Str;
+use tokio::net::TcpListener;
+
+use super::layout::{Layout, PLAINTEXT_LISTENERS};
+use super::listeners::{Listener, Listeners, properties_of};
+use super::socket;
+use super::syntax::Entry;
+use crate::broker_config::BrokerConfig;
+use crate::cluster::Roles;
+use crate::cluster::voters::StaticVoters;
+use crate::config::PropertiesError;
+use crate::start::StartError;
+
+/// The listeners, and their sockets in the order of [`Listeners::iter`].
+pub(crate) async fn open(
+    config: &BrokerConfig,
+    roles: Roles,
+    voters: &StaticVoters,
+) -> Result<(Listeners, Vec<TcpListener>), StartError> {
+    let layout = Layout::of(&config.properties, roles).map_err(fault)?.unwrap_or_else(|| {
+        warn_of_unused(&config.properties);
+        Layout::default()
+    });
+    let opener = Opener { config, layout: &layout, voters };
+    let name = layout.primary(roles);
+    let (primary, socket) = opener.open(name, config.listen, config.advertised.clone())?;
+    let (mut others, mut sockets) = (Vec::new(), vec![socket]);
+    for entry in layout.listeners.iter().filter(|entry| entry.name != name) {
+        let (listener, socket) = opener.open(&entry.name, resolve(entry).await?, None)?;
+        others.push(listener);
+        sockets.push(socket);
+    }
+    let inter_broker = Str::from(&layout.inter_broker);
+    let controller = layout.controllers.first().map(Str::from);
+    Ok((Listeners { primary, others, inter_broker, controller }, sockets))
+}
+
+/// The address that `listeners` has for [`BrokerConfig::listen`]: that of the inter-broker listener, or of the controller listener on a
+/// node that is a controller alone. `None` if the properties have no listeners, or these are not used.
+///
+/// # Errors
+/// The listeners do not go together, or the host is not found.
+pub async fn listen_address(
+    properties: &Properties,
+) -> Result<Option<SocketAddr>, PropertiesError> {
+    let roles = Roles::parse(properties.get("process.roles").map_or("", String::as_str));
+    let layout = Layout::of(properties, roles).map_err(fault)?.unwrap_or_default();
+    match layout.entry(layout.primary(roles)) {
+        Some(entry) => resolve(entry).await.map(Some),
+        None => Ok(None),
+    }
+}
+
+pub(super) fn fault(why: String) -> PropertiesError {
+    PropertiesError(vec![why])
+}
+
+fn warn_of_unused(properties: &Properties) {
+    for key in ["listeners", "advertised.listeners"] {
+        if properties.contains_key(key) {
+            tracing::warn!(
+                "{key} is not used, because all listeners are plain: the broker has the one of --listen. Set {PLAINTEXT_LISTENERS}=true to use it"
+            );
+        }
+    }
+}
+
+async fn resolve(Entry { name, host, port }: &Entry) -> Result<SocketAddr, PropertiesError> {
+    if host.is_empty() {
+        return Ok(SocketAddr::from((Ipv4Addr::UNSPECIFIED, *port)));
+    }
+    let found = tokio::net::lookup_host((host.as_str(), *port)).await.ok();
+    // IPv4 first, as Java takes them.
+    let first = found.and_then(|found| found.min_by_key(SocketAddr::is_ipv6));
+    first.ok_or_else(|| fault(format!("listeners: the host of {name}, {host}, is not found")))
+}
+
+struct Opener<'a> {
+    config: &'a BrokerConfig,
+    layout: &'a Layout,
+    voters: &'a StaticVoters,
+}
+
+impl Opener<'_> {
+    fn open(
+        &self,
+        name: &str,
+        addr: SocketAddr,
+        advertised: Option<(String, u16)>,
+    ) -> Result<(Listener, TcpListener), StartError> {
+        let properties = &self.config.properties;
+        let backlog = properties.get("socket.listen.backlog.size");
+        let backlog = backlog.and_then(|size| size.trim().parse().ok());
+        let (socket, addr) = socket::listen(addr, backlog.unwrap_or(socket::BACKLOG))?;
+        let (host, port) = advertised.unwrap_or_else(|| self.advertised(name, addr));
+        let host = if host.is_empty() { machine_name() } else { host };
+        let protocol = self.layout.protocol(name);
+        if protocol.has_tls() {
+            return Err(fault(format!("the listener {name} needs TLS, which is not served")).into());
+        }
+        let listener = Listener {
+            name: Str::copy(name),
+            protocol,
+            properties: properties_of(properties, name, protocol),
+            is_controller: self.layout.is_of_controllers(name),
+            addr,
+            // Port 0 means the one that was bound, whichever that is.
+            advertised: (Str::from(host), if port == 0 { addr.port() } else { port }),
+        };
+        Ok((listener, socket))
+    }
+
+    /// The address that clients are given; without a host where the machine's name is what others can use.
+    fn advertised(&self, name: &str, bound: SocketAddr) -> (String, u16) {
+        if let Some(entry) = self.layout.advertised.iter().find(|entry| entry.name == name) {
+            return (entry.host.clone(), entry.port);
+        }
+        let own = self.voters.addresses().iter().find(|(id, ..)| *id == self.config.node_id);
+        let is_of_quorum = self.layout.controllers.first().is_some_and(|first| first == name);
+        if let Some((_, host, port)) = own.filter(|_| is_of_quorum) {
+            return (host.clone(), *port);
+        }
+        if bound.ip().is_unspecified() {
+            return (String::new(), 0);
+        }
+        // A certificate has the name, not the address.
+        let host = self.layout.entry(name).map(|entry| entry.host.clone());
+        let host = host.filter(|host| !host.is_empty() && host.parse::<IpAddr>().is_err());
+        (host.unwrap_or_else(|| bound.ip().to_string()), 0)
+    }
+}
+
+fn machine_name() -> String {
+    rustix::system::uname().nodename().to_string_lossy().into_owned()
+}

@@ -1,0 +1,145 @@
+//! Several listeners: each gives its clients its own addresses, and serves what Kafka serves on it.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use broker::{Broker, BrokerConfig, BrokerHandle};
+use protocol::messages::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
+use protocol::messages::{
+    BrokerHeartbeatRequest, CreateTopicsRequest, DescribeClusterRequest, FindCoordinatorRequest,
+    MetadataRequest, MetadataResponse,
+};
+use protocol::{ErrorCode, Request};
+use tempfile::TempDir;
+
+use crate::support::own_addresses;
+use crate::wire::Conn;
+
+/// Only a failing test waits so long.
+pub(crate) const DEADLINE: Duration = Duration::from_secs(120);
+
+/// Three nodes with both roles, configured as Kafka's are. Node 2 does not have the listener OUTSIDE.
+async fn start(dirs: &[TempDir]) -> Vec<BrokerHandle> {
+    let controllers = own_addresses(dirs.len());
+    let voters = controllers.iter().enumerate().map(|(id, addr)| format!("{id}@{addr}"));
+    let voters = voters.collect::<Vec<_>>().join(",");
+    let mut brokers = Vec::new();
+    for (id, (dir, controller)) in (0..).zip(dirs.iter().zip(controllers)) {
+        let mut listeners = format!("INSIDE://127.0.0.1:0,CONTROLLER://{controller}");
+        let mut config = BrokerConfig::local(dir.path());
+        if id != 2 {
+            listeners.push_str(",OUTSIDE://127.0.0.1:0");
+            config = config.with("advertised.listeners", &format!("OUTSIDE://b{id}.example:1"));
+        }
+        let map = "INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT";
+        config = config
+            .with("plaintext.listeners.enable", "true")
+            .with("listeners", &listeners)
+            .with("listener.security.protocol.map", map)
+            .with("inter.broker.listener.name", "INSIDE")
+            .with("controller.listener.names", "CONTROLLER")
+            .with("controller.quorum.voters", &voters)
+            .with("offsets.topic.num.partitions", "3")
+            .with("broker.heartbeat.interval.ms", "200");
+        (config.node_id, config.cluster_id) = (id, Some("listeners".to_owned()));
+        brokers.push(Broker::start(config).await.unwrap());
+    }
+    for broker in &brokers {
+        broker.ready().await.unwrap();
+    }
+    brokers
+}
+
+async fn call<R: Request>(addr: SocketAddr, version: i16, request: &R) -> R::Response {
+    let mut conn = Conn::to(addr).await;
+    let id = conn.send(version, request).await;
+    conn.receive::<R>(version, id).await
+}
+
+async fn is_refused<R: Request>(addr: SocketAddr, version: i16, request: &R) -> bool {
+    let mut conn = Conn::to(addr).await;
+    conn.send(version, request).await;
+    conn.frame().await.is_none()
+}
+
+/// The first answer to a request for all topics of which `holds` is true.
+async fn metadata(addr: SocketAddr, holds: impl Fn(&MetadataResponse) -> bool) -> MetadataResponse {
+    loop {
+        let answer = call(addr, 12, &MetadataRequest { topics: None, ..Default::default() }).await;
+        if holds(&answer) {
+            return answer;
+        }
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+}
+
+async fn use_listeners() {
+    let dirs = [(); 3].map(|()| TempDir::new().unwrap());
+    let brokers = start(&dirs).await;
+    let at = |name| brokers[0].listener_addr(name).unwrap();
+    let inside = metadata(at("inside"), |answer| answer.brokers.len() == 3).await;
+    for (named, broker) in inside.brokers.iter().zip(&brokers) {
+        assert_eq!(named.port, i32::from(broker.addr().port()));
+    }
+
+    let assignments =
+        vec![CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![2, 0] }];
+    let (name, num_partitions, replication_factor) = ("t".into(), -1, -1);
+    let topic = CreatableTopic {
+        name,
+        num_partitions,
+        replication_factor,
+        assignments,
+        ..Default::default()
+    };
+    let create = CreateTopicsRequest { topics: vec![topic], ..Default::default() };
+    assert_eq!(call(at("outside"), 7, &create).await.topics[0].error_code, 0);
+    let outside = metadata(at("outside"), |answer| !answer.topics.is_empty()).await;
+    let hosts: Vec<_> = outside.brokers.iter().map(|broker| &*broker.host).collect();
+    assert_eq!(hosts, ["b0.example", "b1.example"]);
+    let partition = &outside.topics[0].partitions[0];
+    assert_eq!(ErrorCode(partition.error_code), ErrorCode::LISTENER_NOT_FOUND);
+    assert_eq!((partition.leader_id, &partition.offline_replicas[..]), (-1, &[2][..]));
+    let cluster = call(at("outside"), 1, &DescribeClusterRequest::default()).await;
+    assert_eq!(cluster.brokers.iter().map(|broker| broker.port).collect::<Vec<_>>(), [1, 1]);
+
+    let keys = ["a", "b", "c"].map(Into::into).to_vec();
+    let find = FindCoordinatorRequest { coordinator_keys: keys, ..Default::default() };
+    let found = loop {
+        let found = call(at("outside"), 4, &find).await.coordinators;
+        if let Some(found) = found.into_iter().find(|found| found.error_code == 0) {
+            break found;
+        }
+    };
+    assert_eq!(found.host, format!("b{}.example", found.node_id));
+
+    let controllers = DescribeClusterRequest { endpoint_type: 2, ..Default::default() };
+    let controllers = call(at("controller"), 1, &controllers).await.brokers;
+    assert_eq!(controllers[0].port, i32::from(at("controller").port()));
+    assert!(is_refused(at("controller"), 12, &MetadataRequest::default()).await);
+    assert!(is_refused(at("outside"), 1, &BrokerHeartbeatRequest::default()).await);
+    for broker in brokers {
+        broker.close().await.unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn clients_get_the_addresses_of_their_listener() {
+    tokio::time::timeout(DEADLINE, use_listeners()).await.unwrap();
+}
+
+#[tokio::test]
+async fn plain_listeners_in_a_file_are_ignored_as_by_the_first_release() {
+    let dir = TempDir::new().unwrap();
+    let config = BrokerConfig::local(dir.path())
+        .with("listeners", "PLAINTEXT://:9092,CONTROLLER://:9093")
+        .with("advertised.listeners", "PLAINTEXT://elsewhere.example:9092")
+        .with("controller.listener.names", "CONTROLLER");
+    let run = async {
+        let broker = Broker::start(config).await.unwrap();
+        assert_eq!(broker.listener_addr("CONTROLLER"), None);
+        assert_eq!(metadata(broker.addr(), |_| true).await.brokers[0].host, "127.0.0.1");
+        broker.close().await.unwrap();
+    };
+    tokio::time::timeout(DEADLINE, run).await.unwrap();
+}
