@@ -9,7 +9,7 @@ use quorum::controller::Entropy;
 use crate::entropy::SystemEntropy;
 
 /// What the command line, a pod or a test gives to [`crate::Broker::start`].
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct BrokerConfig {
     /// This broker's id in the cluster, from 0.
     pub node_id: i32,
@@ -53,5 +53,20 @@ impl BrokerConfig {
     pub fn with(mut self, key: &str, value: &str) -> Self {
         self.properties.insert(key.to_owned(), value.to_owned());
         self
+    }
+}
+
+impl std::fmt::Debug for BrokerConfig {
+    /// The values of the properties may be passwords.
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("BrokerConfig")
+            .field("node_id", &self.node_id)
+            .field("cluster_id", &self.cluster_id)
+            .field("listen", &self.listen)
+            .field("advertised", &self.advertised)
+            .field("admin_listen", &self.admin_listen)
+            .field("data_dir", &self.data_dir)
+            .field("properties", &self.properties.keys())
+            .finish()
     }
 }

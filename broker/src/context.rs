@@ -16,6 +16,7 @@ use crate::controller::ControllerHandle;
 use crate::group::GroupCoordinator;
 use crate::image_cell::ImageCell;
 use crate::listener::Listeners;
+use crate::login::Logins;
 use crate::metrics::Metrics;
 use crate::partition::Partitions;
 use crate::peers::Peers;
@@ -35,6 +36,7 @@ pub struct Broker {
     /// What this node is to the cluster.
     pub(crate) roles: Roles,
     pub(crate) image: Arc<ImageCell>,
+    pub(crate) logins: Logins,
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) quorum: QuorumHandle,
     pub(crate) controller: ControllerHandle,

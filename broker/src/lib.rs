@@ -14,6 +14,7 @@
 //! | [`listener`], [`connection`] | sockets, frames, pipelining, writing |
 //! | [`dispatch`] | the table of APIs; which request goes where |
 //! | [`authorization`] | whether a request may be handled; the audit log |
+//! | [`login`] | SASL: who a client is, before anything is dispatched |
 //! | `api` | one file an API |
 //! | [`partition`] | partitions: decisions without I/O, and the log under them |
 //! | [`peers`] | requests to other brokers |
@@ -56,6 +57,7 @@ mod housekeeping;
 mod image_cell;
 mod internal_topics;
 mod listener;
+mod login;
 mod metrics;
 mod partition;
 mod peers;
@@ -73,4 +75,5 @@ pub use broker_config::BrokerConfig;
 pub use context::Broker;
 pub use handle::BrokerHandle;
 pub use listener::{ListenError, listen_address};
+pub use login::jaas_file::add_jaas_file;
 pub use start::StartError;

@@ -26,6 +26,13 @@ struct ErrorLabels {
     code: &'static str,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct LoginLabels {
+    listener: String,
+    mechanism: &'static str,
+    result: &'static str,
+}
+
 /// The broker's metrics.
 #[derive(Debug)]
 pub(crate) struct Metrics {
@@ -40,6 +47,7 @@ pub(crate) struct Metrics {
     pub(crate) bytes_out: Counter<u64, AtomicU64>,
     /// Records appended by clients.
     pub(crate) records_in: Counter<u64, AtomicU64>,
+    logins: Family<LoginLabels, Counter>,
     pub(crate) partitions: Gauge<i64, AtomicI64>,
     /// Partitions whose log could not be opened.
     pub(crate) offline_partitions: Gauge<i64, AtomicI64>,
@@ -92,6 +100,12 @@ impl Metrics {
         registry.register("bytes_in", "Bytes of record batches appended", bytes_in.clone());
         registry.register("bytes_out", "Bytes of record batches fetched", bytes_out.clone());
         registry.register("records_in", "Records appended", records_in.clone());
+        let logins = Family::default();
+        registry.register(
+            "logins",
+            "SASL logins by listener, mechanism and result",
+            logins.clone(),
+        );
         let partitions = Gauge::default();
         registry.register("partitions", "Partition replicas on this broker", partitions.clone());
         let offline_partitions = Gauge::default();
@@ -169,6 +183,7 @@ impl Metrics {
             bytes_in,
             bytes_out,
             records_in,
+            logins,
             partitions,
             offline_partitions,
             offline_log_dirs,
@@ -193,6 +208,12 @@ impl Metrics {
     /// Counts an operation that a client was denied.
     pub(crate) fn denial(&self, key: ApiKey) {
         self.denials.get_or_create(&ApiLabels { api: key.name() }).inc();
+    }
+
+    /// Counts a SASL login.
+    pub(crate) fn login(&self, listener: &str, mechanism: &'static str, result: &'static str) {
+        let labels = LoginLabels { listener: listener.to_owned(), mechanism, result };
+        self.logins.get_or_create(&labels).inc();
     }
 
     /// Counts a request.

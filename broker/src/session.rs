@@ -10,6 +10,7 @@ use tokio::time::Instant;
 use transport::SecurityProtocol;
 
 use crate::connection::CloseReason;
+use crate::login::Login;
 
 /// On whose behalf a request is handled.
 #[derive(Debug, Clone)]
@@ -59,15 +60,16 @@ impl Pause {
 #[derive(Debug)]
 pub(crate) struct Session {
     identity: Arc<Identity>,
-    is_logged_in: bool,
+    /// On a listener with SASL. An answer that has to wait shares it.
+    login: Option<Arc<Mutex<Login>>>,
     closing: Option<CloseReason>,
 }
 
 impl Session {
     /// The session of a connection whose TLS handshake, if it has one, is complete.
     pub(crate) fn new(identity: Identity) -> Self {
-        let is_logged_in = !identity.protocol.has_sasl();
-        Self { identity: Arc::new(identity), is_logged_in, closing: None }
+        let login = identity.protocol.has_sasl().then(Arc::default);
+        Self { identity: Arc::new(identity), login, closing: None }
     }
 
     pub(crate) fn identity(&self) -> &Arc<Identity> {
@@ -76,13 +78,22 @@ impl Session {
 
     /// False until the first SASL exchange has succeeded. Until then frames are small, and the time is short.
     pub(crate) fn is_logged_in(&self) -> bool {
-        self.is_logged_in
+        self.login.as_ref().is_none_or(|login| login.lock().proved().is_some())
     }
 
-    /// A SASL exchange has succeeded.
-    pub(crate) fn log_in(&mut self, principal: Principal, proof: Proof) {
-        self.identity = Arc::new(Identity { principal, proof, ..(*self.identity).clone() });
-        self.is_logged_in = true;
+    pub(crate) fn login(&self) -> Option<&Arc<Mutex<Login>>> {
+        self.login.as_ref()
+    }
+
+    /// Takes the identity that the last SASL exchange has proved.
+    pub(crate) fn take_up_login(&mut self) {
+        let Some(login) = self.login.as_deref().map(Mutex::lock) else { return };
+        let Some(proved) = login.proved() else { return };
+        let proof = if proved.is_delegated { Proof::DelegationToken } else { Proof::Credentials };
+        if self.identity.proof != proof || self.identity.principal != proved.principal {
+            let principal = proved.principal.clone();
+            self.identity = Arc::new(Identity { principal, proof, ..(*self.identity).clone() });
+        }
     }
 
     /// No further frame is handled, and the connection ends when the replies that it owes are written.

@@ -21,7 +21,7 @@ pub(crate) struct Access<'a> {
     pub(super) image: Arc<MetadataImage>,
     pub(super) version: i16,
     api: ApiKey,
-    identity: &'a Identity,
+    pub(super) identity: &'a Identity,
     authorizer: &'a Authorizer,
     can_decide: bool,
 }

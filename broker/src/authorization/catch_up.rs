@@ -40,13 +40,23 @@ impl CaughtUp {
 }
 
 impl Authorization {
+    /// Whether the image has all that was committed before this node started. Known only where there are ACLs or SASL logins.
+    pub(crate) fn is_caught_up(&self) -> bool {
+        self.caught_up.is_set()
+    }
+
+    /// Waits for that; false if it has not come in time.
+    pub(crate) async fn wait_to_catch_up(&self) -> bool {
+        let was_set = self.caught_up.was_set.notified();
+        self.caught_up.is_set() || tokio::time::timeout(LONGEST_WAIT, was_set).await.is_ok()
+    }
+
     /// Waits until [`Self::can_decide`]. A client that has waited in vain is not denied: it loses its connection, and tries again.
     pub(crate) async fn wait_to_decide(&self, identity: &Identity) -> Result<(), CloseReason> {
         if self.can_decide(identity) {
             return Ok(());
         }
-        let was_set = self.caught_up.was_set.notified();
-        if self.caught_up.is_set() || tokio::time::timeout(LONGEST_WAIT, was_set).await.is_ok() {
+        if self.wait_to_catch_up().await {
             return Ok(());
         }
         let principal = identity.principal.as_str();
@@ -60,7 +70,8 @@ impl Authorization {
 
 /// Called when a node has begun to serve. A broker has its own registration by then, and so all that came before it.
 pub(crate) async fn catch_up(broker: &Arc<Broker>) {
-    if !broker.authorization.is_on() || !broker.lifecycle.is_serving() {
+    let is_needed = broker.authorization.is_on() || broker.logins.are_used();
+    if !is_needed || !broker.lifecycle.is_serving() {
         return;
     }
     while !broker.roles.broker && reach_active_controller(broker).await.is_none() {

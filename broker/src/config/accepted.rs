@@ -64,9 +64,10 @@ impl<'a> Property<'a> {
         if let Some((_, config)) =
             key.strip_prefix(LISTENER_PREFIX).and_then(|rest| rest.split_once('.'))
         {
-            let of_mechanism = config.split_once('.').map(|(_, config)| config);
-            let of_mechanism = of_mechanism.filter(|config| OF_MECHANISMS.contains(config));
-            return Self::OfListener(of_mechanism.unwrap_or(config));
+            return Self::OfListener(without_mechanism(config).unwrap_or(config));
+        }
+        if let Some(config) = without_mechanism(key) {
+            return Self::Config(config);
         }
         if broker_config(key).is_some() {
             return Self::Config(key);
@@ -84,6 +85,12 @@ impl<'a> Property<'a> {
         }
         Self::Config(key)
     }
+}
+
+/// The config in `<mechanism>.<config>`.
+fn without_mechanism(key: &str) -> Option<&str> {
+    let (_, config) = key.split_once('.')?;
+    (OF_MECHANISMS.contains(&config) || config.starts_with("sasl.oauthbearer.")).then_some(config)
 }
 
 #[cfg(test)]

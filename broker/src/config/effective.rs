@@ -11,11 +11,18 @@ use super::synonyms;
 use super::table::{broker_config, topic_config};
 
 /// What holds for this broker and its topics.
-#[derive(Debug, Clone, Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Configs {
     node_id: i32,
     /// The broker's properties, and what it was given by other means (folder, listeners).
     statics: BTreeMap<String, String>,
+}
+
+impl std::fmt::Debug for Configs {
+    /// The values may be passwords.
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_list().entries(self.statics.keys()).finish()
+    }
 }
 
 /// Where a value comes from; the numbers are those of DescribeConfigs.

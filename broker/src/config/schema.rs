@@ -80,7 +80,7 @@ impl ConfigSchema for TableSchema {
         let def = changeable(resource, key)?;
         let is_allowed = || match resource {
             ConfigResource::Group(_) => group_rules::check(&self.configs, key, value),
-            _ => check_served(def, value),
+            _ => check_storable(def).and_then(|()| check_served(def, value)),
         };
         def.check(value).and_then(|()| is_allowed()).map_err(|reason| {
             let shown = if def.is_sensitive() { "[hidden]" } else { value };
@@ -137,6 +137,17 @@ fn changeable(resource: &ConfigResource, key: &str) -> Result<&'static ConfigDef
         Update::ClusterWide => Ok(def),
         Update::PerBroker if !for_all => Ok(def),
         Update::PerBroker | Update::ReadOnly => Err(ConfigError::ReadOnly(def.name.to_owned())),
+    }
+}
+
+/// The metadata log is not encrypted, and how clients log in is read at the start alone.
+fn check_storable(def: &ConfigDef) -> Result<(), String> {
+    if def.is_sensitive() {
+        Err("secrets are not kept in the metadata: set it in the broker's properties file; key and trust store files are read again when they change".to_owned())
+    } else if matches!(def.name, "sasl.enabled.mechanisms" | "principal.builder.class") {
+        Err("set it in the broker's properties file, and restart the broker".to_owned())
+    } else {
+        Ok(())
     }
 }
 

@@ -109,6 +109,9 @@ pub(crate) enum CloseReason {
     /// The frame is not a request that we can read.
     #[error("a request that cannot be read: {0}")]
     Malformed(#[from] DecodeError),
+    /// The client has not logged in, or its session is over.
+    #[error("{0}")]
+    Login(&'static str),
     /// No such API here, or not in this version.
     #[error("API {api_key} version {api_version} is not served")]
     NotServed {

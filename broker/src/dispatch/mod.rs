@@ -28,6 +28,9 @@ use call::Call;
 impl Service for Broker {
     fn call(self: &Arc<Self>, session: &mut Session, frame: Bytes) -> Reply {
         quotas::metered(self, session, frame, |session, frame| {
+            if let Some(reply) = crate::login::intercept(self, session, &frame) {
+                return reply;
+            }
             receive(self, session, frame).unwrap_or_else(|reason| {
                 self.metrics.bad_requests.inc();
                 Reply::Close(reason)

@@ -166,6 +166,14 @@ const TABLE: &[Api] = table! {
     DescribeAcls, CLIENTS | TOOLS, (cluster Describe), (async describe_acls::handle);
     CreateAcls, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async create_acls::handle);
     DeleteAcls, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async delete_acls::handle);
+    SaslHandshake, CLIENTS | TOOLS | NODES, (anybody), (async sasl::handshake);
+    SaslAuthenticate, CLIENTS | TOOLS | NODES, (anybody), (async sasl::authenticate);
+    DescribeUserScramCredentials, CLIENTS, (cluster Describe), (async user_scram_credentials::describe);
+    AlterUserScramCredentials, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async user_scram_credentials::alter);
+    CreateDelegationToken, CLIENTS | TOOLS | CONTROLLER, (tokens::create), (async create_delegation_token::handle);
+    RenewDelegationToken, CLIENTS | TOOLS | CONTROLLER, (anybody), (async delegation_tokens::renew);
+    ExpireDelegationToken, CLIENTS | TOOLS | CONTROLLER, (anybody), (async delegation_tokens::expire);
+    DescribeDelegationToken, CLIENTS | TOOLS, (tokens::describe), (async describe_delegation_token::handle);
     PartitionTraffic, BROKERS, (cluster ClusterAction), (async partition_traffic::handle);
     QuorumMessage, NODES, (cluster ClusterAction), (async quorum_message::handle);
     BrokerRegistration, NODES, (cluster ClusterAction), (async broker_registration::handle);

@@ -34,6 +34,7 @@ use crate::descriptors;
 use crate::handle::BrokerHandle;
 use crate::housekeeping;
 use crate::listener;
+use crate::login::{self, Logins};
 use crate::metrics::Metrics;
 use crate::replication::{Replication, ReplicationSettings};
 
@@ -63,6 +64,7 @@ impl Broker {
         let voters = StaticVoters::of(&configs)?;
         let (listeners, sockets) = listener::open(&config, roles, &voters).await?;
         let (addr, listeners) = (listeners.primary().addr, Arc::new(listeners));
+        let logins = Logins::of(&configs, &listeners)?;
         let mut further = Vec::new();
         if roles.broker {
             further = directories::further(&configs, &config.data_dir);
@@ -96,6 +98,7 @@ impl Broker {
         let beginning = Beginning::of(&config, &configs, &voters, &servers, settings).await?;
         let parts = Parts {
             roles,
+            logins,
             beginning,
             voters,
             servers: servers.clone(),
@@ -150,6 +153,7 @@ impl Broker {
         }
         tasks.spawn(watchdog::run(Arc::clone(&broker), shutdown.clone()));
         tasks.spawn(duties::run(Arc::clone(&broker), shutdown.clone()));
+        tasks.spawn(login::duties::run(Arc::clone(&broker), shutdown.clone()));
         tasks.spawn(serve_when_ready(Arc::clone(&broker), readiness, shutdown.clone()));
         let handle =
             BrokerHandle { broker, addr, admin_addr, leaving, shutdown, tasks, threads, failure };

@@ -40,6 +40,7 @@ use crate::handle::Threads;
 use crate::image_cell::ImageCell;
 use crate::internal_topics::log::CoordinatorLog;
 use crate::listener::Listeners;
+use crate::login::Logins;
 use crate::metrics::Metrics;
 use crate::partition::{Directories, Directory, LogDirGate, Partitions, Probe};
 use crate::peers::Peers;
@@ -53,6 +54,7 @@ pub(super) struct Parts {
     pub(super) config: BrokerConfig,
     pub(super) configs: Arc<Configs>,
     pub(super) roles: Roles,
+    pub(super) logins: Logins,
     pub(super) beginning: Beginning,
     pub(super) voters: StaticVoters,
     /// The log directories beside the data folder.
@@ -153,6 +155,7 @@ impl Parts {
             configs: self.configs,
             cluster_id,
             roles: self.roles,
+            logins: self.logins,
             image,
             partitions,
             quorum,

@@ -19,6 +19,7 @@ mod idempotence;
 mod join;
 mod listeners;
 mod log_dirs;
+mod login;
 mod long_poll;
 mod lost_volume;
 mod many_partitions;

@@ -21,6 +21,9 @@ Examples:
   vltava broker --data-dir ./new-disk --join-only --cluster-id shop \\
       --set controller.quorum.bootstrap.servers=broker-1.example.com:9092";
 
+/// The broker setting that [`BrokerArgs::add_scram`] adds to.
+const INITIAL_USERS: &str = "sasl.scram.initial.users";
+
 /// The broker setting that [`BrokerArgs::join_only`] turns off.
 const FOUND: &str = "controller.quorum.found.enable";
 
@@ -56,6 +59,10 @@ pub(crate) struct BrokerArgs {
     /// One of Kafka's broker settings; wins over the file
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = properties::parse_pair)]
     settings: Vec<(String, String)>,
+    /// A user that a new cluster begins with, as for kafka-storage: 'SCRAM-SHA-512=[name=NAME,password=PASSWORD]'. The same as the
+    /// setting sasl.scram.initial.users
+    #[arg(long, value_name = "USER")]
+    add_scram: Vec<String>,
     /// Join a cluster that exists, never begin a new one: for an empty disk in place of a lost one. The same as
     /// controller.quorum.found.enable=false; does nothing to a broker that has its metadata
     #[arg(long, env = "VLTAVA_JOIN_ONLY", action = ArgAction::SetTrue, value_parser = true_or_false)]
@@ -77,6 +84,12 @@ pub(crate) async fn run(args: BrokerArgs) -> anyhow::Result<ExitCode> {
         settings.extend(rack.map(|rack| ("broker.rack".to_owned(), rack)));
     }
     settings.extend(args.settings);
+    if !args.add_scram.is_empty() {
+        let users: Vec<_> =
+            settings.remove(INITIAL_USERS).into_iter().chain(args.add_scram).collect();
+        settings.insert(INITIAL_USERS.to_owned(), users.join(";"));
+    }
+    ::broker::add_jaas_file(&mut settings, &std::env::var("KAFKA_OPTS").unwrap_or_default())?;
     if args.join_only {
         settings.insert(FOUND.to_owned(), "false".to_owned());
     }

@@ -14,6 +14,7 @@ pub(crate) mod partitions;
 mod quotas;
 pub(crate) mod records;
 pub(crate) mod replicas;
+pub(crate) mod tokens;
 pub(crate) mod topics;
 pub(crate) mod transactions;
 

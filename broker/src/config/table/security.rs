@@ -456,6 +456,15 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         update: ReadOnly,
         doc: "The URL for the OAuth/OIDC identity provider. If the URL is HTTP(S)-based, it is the issuer's token endpoint URL to which requests will be made to login based on the configuration in `sasl.oauthbearer.jwt.retriever.class`. If the URL is file-based, it specifies a file containing an access token (in JWT serialized form) issued by the OAuth/OIDC identity provider to use for authorization.",
     },
+    // Not in Kafka.
+    ConfigDef {
+        name: "sasl.scram.initial.users",
+        kind: Password,
+        default: None,
+        valid: Any,
+        update: ReadOnly,
+        doc: "The SCRAM users that a cluster begins with, as for --add-scram, with semicolons between them: SCRAM-SHA-512=[name=admin,password=secret]. They are added once in the cluster's life. This configuration is not in Apache Kafka.",
+    },
     ConfigDef {
         name: "sasl.server.callback.handler.class",
         kind: Class,

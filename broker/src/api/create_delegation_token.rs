@@ -1,0 +1,86 @@
+//! CreateDelegationToken (KIP-48), also for another owner (KIP-373).
+
+use std::sync::Arc;
+
+use protocol::messages::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
+use protocol::{ErrorCode, Str};
+use quorum::controller::CreateToken;
+use security::Principal;
+use security::principal::USER;
+use security::token::DelegationToken;
+
+use super::delegation_tokens::{EXPIRY, check_client, key, period, submit};
+use crate::context::{Broker, RequestContext};
+
+pub(crate) async fn handle(
+    broker: &Arc<Broker>,
+    ctx: &RequestContext,
+    request: CreateDelegationTokenRequest,
+    _version: i16,
+) -> CreateDelegationTokenResponse {
+    let requester = &ctx.identity.principal;
+    let owner = owner(&request, requester);
+    let created = create(broker, ctx, &request, &owner).await;
+    created.unwrap_or_else(|code| refused(code.0, &owner, requester))
+}
+
+/// As whom the token is to log in.
+pub(crate) fn owner(request: &CreateDelegationTokenRequest, requester: &Principal) -> Principal {
+    match request.owner_principal_name.as_deref() {
+        None | Some("") => requester.clone(),
+        Some(name) => Principal::new(request.owner_principal_type.as_deref().unwrap_or(USER), name),
+    }
+}
+
+/// A response without a token.
+pub(crate) fn refused(
+    error_code: i16,
+    owner: &Principal,
+    requester: &Principal,
+) -> CreateDelegationTokenResponse {
+    CreateDelegationTokenResponse {
+        error_code,
+        principal_type: Str::copy(owner.kind()),
+        principal_name: Str::copy(owner.name()),
+        token_requester_principal_type: Str::copy(requester.kind()),
+        token_requester_principal_name: Str::copy(requester.name()),
+        issue_timestamp_ms: -1,
+        expiry_timestamp_ms: -1,
+        max_timestamp_ms: -1,
+        ..Default::default()
+    }
+}
+
+async fn create(
+    broker: &Broker,
+    ctx: &RequestContext,
+    request: &CreateDelegationTokenRequest,
+    owner: &Principal,
+) -> Result<CreateDelegationTokenResponse, ErrorCode> {
+    let requester = &ctx.identity.principal;
+    check_client(&ctx.identity)?;
+    // Whoever logs in is a user: a token of another type could only pass for one.
+    if owner.kind() != USER || request.renewers.iter().any(|of| of.principal_type != USER) {
+        return Err(ErrorCode::INVALID_PRINCIPAL_TYPE);
+    }
+    let (key, now_ms) = (key(broker)?, broker.clock.now_ms());
+    let lifetime_ms = period(broker, "delegation.token.max.lifetime.ms", request.max_lifetime_ms);
+    let token = DelegationToken {
+        owner: owner.clone(),
+        requester: requester.clone(),
+        renewers: request.renewers.iter().map(|of| Principal::user(&of.principal_name)).collect(),
+        issued_ms: now_ms,
+        expires_ms: now_ms,
+        max_ms: now_ms.saturating_add(lifetime_ms),
+    };
+    let token = token.lasting(now_ms, broker.configs.static_long(EXPIRY));
+    let id = submit(broker, CreateToken(token.clone())).await?;
+    Ok(CreateDelegationTokenResponse {
+        issue_timestamp_ms: token.issued_ms,
+        expiry_timestamp_ms: token.expires_ms,
+        max_timestamp_ms: token.max_ms,
+        hmac: key.hmac(&id).into(),
+        token_id: Str::from(id),
+        ..refused(0, owner, requester)
+    })
+}

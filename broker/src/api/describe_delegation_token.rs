@@ -1,0 +1,60 @@
+//! DescribeDelegationToken: tokens with their HMACs. Its rule takes out those that the client may not see.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use protocol::Str;
+use protocol::messages::describe_delegation_token_response::{
+    DescribedDelegationToken, DescribedDelegationTokenRenewer,
+};
+use protocol::messages::{DescribeDelegationTokenRequest, DescribeDelegationTokenResponse};
+use security::Principal;
+use security::token::{DelegationToken, TokenKey};
+
+use super::delegation_tokens::{check_client, key};
+use crate::context::{Broker, RequestContext};
+
+pub(crate) async fn handle(
+    broker: &Arc<Broker>,
+    ctx: &RequestContext,
+    request: DescribeDelegationTokenRequest,
+    _version: i16,
+) -> DescribeDelegationTokenResponse {
+    let client = &*ctx.identity;
+    let key = match check_client(client).and_then(|()| key(broker)) {
+        Ok(key) => key,
+        Err(code) => {
+            return DescribeDelegationTokenResponse { error_code: code.0, ..Default::default() };
+        }
+    };
+    let owners: Option<HashSet<Principal>> = request.owners.map(|owners| {
+        owners.iter().map(|of| Principal::new(&of.principal_type, &of.principal_name)).collect()
+    });
+    let is_wanted = |token: &DelegationToken| {
+        let mut concerned = token.renewers.iter().chain([&token.owner, &token.requester]);
+        owners.as_ref().is_none_or(|owners| concerned.any(|one| owners.contains(one)))
+    };
+    let image = broker.image();
+    let tokens = image.tokens().iter().filter(|(_, token)| is_wanted(token));
+    let tokens = tokens.map(|(id, token)| described(key, id, token)).collect();
+    DescribeDelegationTokenResponse { tokens, ..Default::default() }
+}
+
+fn described(key: &TokenKey, id: &str, token: &DelegationToken) -> DescribedDelegationToken {
+    let renewer = |of: &Principal| DescribedDelegationTokenRenewer {
+        principal_type: Str::copy(of.kind()),
+        principal_name: Str::copy(of.name()),
+    };
+    DescribedDelegationToken {
+        principal_type: Str::copy(token.owner.kind()),
+        principal_name: Str::copy(token.owner.name()),
+        token_requester_principal_type: Str::copy(token.requester.kind()),
+        token_requester_principal_name: Str::copy(token.requester.name()),
+        issue_timestamp: token.issued_ms,
+        expiry_timestamp: token.expires_ms,
+        max_timestamp: token.max_ms,
+        token_id: Str::copy(id),
+        hmac: key.hmac(id).into(),
+        renewers: token.renewers.iter().map(renewer).collect(),
+    }
+}

@@ -1,0 +1,141 @@
+//! DescribeUserScramCredentials and AlterUserScramCredentials (KIP-554).
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use protocol::messages::alter_user_scram_credentials_response::AlterUserScramCredentialsResult as Altered;
+use protocol::messages::describe_user_scram_credentials_response::{
+    CredentialInfo, DescribeUserScramCredentialsResult as Described,
+};
+use protocol::messages::{
+    AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse,
+    DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse,
+};
+use protocol::{ErrorCode, Str};
+use quorum::controller::{AlterCredentials, CredentialChange};
+use quorum::image::CredentialsImage;
+use security::sasl::scram::Hash;
+
+use super::refusal;
+use crate::authorization::rules::{ClusterRequest, message};
+use crate::context::{Broker, RequestContext};
+
+pub(crate) async fn describe(
+    broker: &Arc<Broker>,
+    _ctx: &RequestContext,
+    request: DescribeUserScramCredentialsRequest,
+    _version: i16,
+) -> DescribeUserScramCredentialsResponse {
+    let image = broker.image();
+    let mut is_repeated = BTreeMap::new();
+    for user in request.users.iter().flatten() {
+        is_repeated.entry(&*user.name).and_modify(|again| *again = true).or_insert(false);
+    }
+    if is_repeated.is_empty() {
+        is_repeated.extend(image.credentials().users().map(|user| (user, false)));
+    }
+    let results =
+        is_repeated.into_iter().map(|(user, again)| described(image.credentials(), user, again));
+    DescribeUserScramCredentialsResponse {
+        results: results.collect(),
+        error_message: None,
+        ..Default::default()
+    }
+}
+
+fn described(image: &CredentialsImage, user: &str, is_repeated: bool) -> Described {
+    let refused = |code: ErrorCode, why: &str| Described {
+        user: Str::copy(user),
+        error_code: code.0,
+        error_message: Some(Str::from(format!("{why}: {user}"))),
+        credential_infos: Vec::new(),
+    };
+    let info = |hash: Hash| {
+        let iterations = i32::try_from(image.get(user, hash)?.iterations()).ok()?;
+        Some(CredentialInfo { mechanism: hash.code(), iterations })
+    };
+    let credential_infos: Vec<_> = Hash::ALL.into_iter().filter_map(info).collect();
+    if is_repeated {
+        let why = "Cannot describe SCRAM credentials for the same user twice in a single request";
+        refused(ErrorCode::DUPLICATE_RESOURCE, why)
+    } else if credential_infos.is_empty() {
+        let why = "Attempt to describe a user credential that does not exist";
+        refused(ErrorCode::RESOURCE_NOT_FOUND, why)
+    } else {
+        Described { user: Str::copy(user), error_code: 0, error_message: None, credential_infos }
+    }
+}
+
+pub(crate) async fn alter(
+    broker: &Arc<Broker>,
+    _ctx: &RequestContext,
+    request: AlterUserScramCredentialsRequest,
+    _version: i16,
+) -> AlterUserScramCredentialsResponse {
+    let removals =
+        request.deletions.iter().map(|of| CredentialChange::removal(&of.name, of.mechanism));
+    let upsertions = request.upsertions.iter().map(|of| {
+        CredentialChange::upsertion(
+            &of.name,
+            of.mechanism,
+            of.iterations,
+            &of.salt,
+            &of.salted_password,
+        )
+    });
+    let command = AlterCredentials(removals.chain(upsertions).collect());
+    let outcomes = match broker.controller.submit(command).await {
+        Ok(outcomes) => outcomes,
+        Err(error) => return all_refused(&request, refusal(&error)),
+    };
+    let results = outcomes.into_iter().map(|(user, outcome)| Altered {
+        user: Str::from(user),
+        error_code: outcome.err().map_or(0, |error| error.code().0),
+        error_message: outcome.err().map(|error| Str::from(error.to_string())),
+    });
+    AlterUserScramCredentialsResponse { results: results.collect(), ..Default::default() }
+}
+
+/// The users of a request, each once.
+fn users(request: &AlterUserScramCredentialsRequest) -> Vec<Str> {
+    let removed = request.deletions.iter().map(|of| of.name.clone());
+    let mut users: Vec<_> =
+        removed.chain(request.upsertions.iter().map(|of| of.name.clone())).collect();
+    users.sort();
+    users.dedup();
+    users
+}
+
+fn all_refused(
+    request: &AlterUserScramCredentialsRequest,
+    (error_code, message): (i16, Option<Str>),
+) -> AlterUserScramCredentialsResponse {
+    let result = |user| Altered { user, error_code, error_message: message.clone() };
+    let results = users(request).into_iter().map(result).collect();
+    AlterUserScramCredentialsResponse { results, ..Default::default() }
+}
+
+impl ClusterRequest for AlterUserScramCredentialsRequest {
+    fn refusal(&self, error: ErrorCode) -> AlterUserScramCredentialsResponse {
+        all_refused(self, (error.0, message(error)))
+    }
+
+    fn changes(&self) -> Vec<String> {
+        users(self).iter().map(|user| format!("the credentials of User:{user}")).collect()
+    }
+}
+
+impl ClusterRequest for DescribeUserScramCredentialsRequest {
+    fn refusal(&self, error: ErrorCode) -> DescribeUserScramCredentialsResponse {
+        let (error_code, error_message) = (error.0, message(error));
+        let result =
+            Described { error_code, error_message: error_message.clone(), ..Default::default() };
+        let results = vec![result; self.users.as_ref().map_or(0, Vec::len)];
+        DescribeUserScramCredentialsResponse {
+            error_code,
+            error_message,
+            results,
+            ..Default::default()
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! [`Known`]: the users, tokens and keys that this node knows as of now.
+
+use std::cell::Cell;
+
+use security::sasl::oauth::TokenError;
+use security::sasl::scram::{Credential, Hash, PREVIOUS};
+use security::sasl::{Accounts, Proved, ScramAccount};
+
+use super::settings::ListenerLogin;
+use crate::context::Broker;
+
+pub(super) struct Known<'a> {
+    broker: &'a Broker,
+    listener: &'a ListenerLogin,
+    /// Whether the metadata is at least as new as this node's start.
+    is_current: bool,
+    unconfirmed: Cell<Option<Unconfirmed>>,
+}
+
+/// The passwords that a SCRAM name was given by metadata that may be old.
+#[derive(Debug)]
+pub(super) struct Unconfirmed {
+    hash: Hash,
+    name: String,
+    is_token: bool,
+    credentials: Vec<Credential>,
+}
+
+impl<'a> Known<'a> {
+    pub(super) fn new(broker: &'a Broker, listener: &'a ListenerLogin) -> Self {
+        let is_current = super::is_current(broker);
+        Self { broker, listener, is_current, unconfirmed: Cell::new(None) }
+    }
+
+    /// What was looked up here and may be out of date.
+    pub(super) fn into_unconfirmed(self) -> Option<Unconfirmed> {
+        self.unconfirmed.into_inner()
+    }
+
+    /// Whether all those passwords are the name's now.
+    pub(super) fn confirms(&self, earlier: &Unconfirmed) -> bool {
+        let now = self.scram(earlier.hash, &earlier.name, earlier.is_token);
+        earlier.credentials.iter().all(|one| *one == now.credential || now.others.contains(one))
+    }
+
+    fn user(&self, hash: Hash, name: &str) -> Option<ScramAccount> {
+        if name.ends_with(PREVIOUS) {
+            return None;
+        }
+        let image = self.broker.image();
+        let stored = image.credentials();
+        let initial = || {
+            let initial = self.broker.logins.initial_credentials(&self.broker.cluster_id);
+            let found = initial.iter().find(|(user, of, _)| user == name && *of == hash);
+            found.filter(|_| !stored.has_initial_users()).map(|(_, _, credential)| credential)
+        };
+        let credential = stored.get(name, hash).or_else(initial).cloned();
+        let own = self.own_password(hash, name).map(|password| {
+            let salted = credential.clone().unwrap_or_else(|| self.decoy(hash, name));
+            salted.with_password(hash, password)
+        });
+        let credential = credential.or_else(|| own.clone())?;
+        let previous = stored.get(&format!("{name}{PREVIOUS}"), hash).cloned();
+        let others = previous.into_iter().chain(own).collect();
+        Some(ScramAccount { credential, others, proved: Proved::user(name) })
+    }
+
+    /// Nodes must log in to each other to get the metadata. Until this one has it, it accepts the login that it uses itself.
+    fn own_password(&self, hash: Hash, name: &str) -> Option<&str> {
+        let options = &self.listener.mechanisms.get(&hash.mechanism())?.jaas.as_ref()?.options;
+        let is_own = !self.is_current && options.get("username")? == name;
+        options.get("password").filter(|_| is_own).map(String::as_str)
+    }
+
+    fn token(&self, hash: Hash, id: &str) -> Option<ScramAccount> {
+        let (key, image) = (self.broker.logins.token_key.as_ref()?, self.broker.image());
+        let token =
+            image.tokens().get(id).filter(|of| !of.has_expired(self.broker.clock.now_ms()))?;
+        let credential = self.decoy(hash, id).with_password(hash, &key.password(id));
+        let (principal, expires_ms) = (token.owner.clone(), Some(token.expires_ms));
+        let proved = Proved { principal, is_delegated: true, expires_ms };
+        Some(ScramAccount { credential, others: Vec::new(), proved })
+    }
+
+    /// All nodes know the cluster's id, and nobody learns it without a login.
+    fn decoy(&self, hash: Hash, name: &str) -> Credential {
+        Credential::decoy(hash, self.broker.cluster_id.as_bytes(), name)
+    }
+}
+
+impl Accounts for Known<'_> {
+    fn has_password(&self, user: &str, password: &str) -> bool {
+        self.listener.plain_users.has_password(user, password)
+    }
+
+    fn scram(&self, hash: Hash, name: &str, is_token: bool) -> ScramAccount {
+        let found = if is_token { self.token(hash, name) } else { self.user(hash, name) };
+        let account = found.unwrap_or_else(|| {
+            let credential = self.decoy(hash, name);
+            ScramAccount { credential, others: Vec::new(), proved: Proved::user(name) }
+        });
+        if !self.is_current {
+            let credentials = account.others.iter().chain([&account.credential]).cloned().collect();
+            let name = name.to_owned();
+            self.unconfirmed.set(Some(Unconfirmed { hash, name, is_token, credentials }));
+        }
+        account
+    }
+
+    fn bearer(&self, token: &str) -> Result<Proved, TokenError> {
+        let validator = self.listener.oauth.as_ref().ok_or(TokenError::Algorithm)?;
+        validator.check(token, self.broker.clock.now_ms())
+    }
+}

@@ -1,0 +1,24 @@
+//! The log and the count of logins. What a client has written is escaped.
+
+use security::sasl::{Mechanism, Proved, Refusal};
+
+use crate::context::Broker;
+use crate::session::Identity;
+
+pub(super) fn succeeded(broker: &Broker, of: &Identity, by: Option<Mechanism>, proved: &Proved) {
+    let mechanism = by.map_or("none", Mechanism::name);
+    broker.metrics.login(&of.listener, mechanism, "success");
+    tracing::debug!(
+        target: "audit", principal = ?proved.principal.as_str(), peer = %of.peer, listener = %of.listener,
+        mechanism, delegation_token = proved.is_delegated, "logged in"
+    );
+}
+
+pub(super) fn failed(broker: &Broker, of: &Identity, by: Option<Mechanism>, refusal: &Refusal) {
+    let mechanism = by.map_or("none", Mechanism::name);
+    broker.metrics.login(&of.listener, mechanism, "failure");
+    tracing::info!(
+        target: "audit", user = ?refusal.user, peer = %of.peer, listener = %of.listener, mechanism,
+        cause = ?refusal.cause, "login failed"
+    );
+}

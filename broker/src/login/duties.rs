@@ -1,0 +1,52 @@
+//! What logins need done by the clock: keys are read again, and the active controller adds the initial users and removes expired tokens.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use quorum::controller::{AddInitialUsers, RemoveExpiredTokens};
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+use crate::context::Broker;
+
+const RETRY: Duration = Duration::from_millis(100);
+
+/// Runs until `stop`.
+pub(crate) async fn run(broker: Arc<Broker>, stop: CancellationToken) {
+    let listeners = broker.logins.listeners.values();
+    let sources = listeners.filter_map(|listener| listener.oauth.as_ref()?.key_source());
+    let mut refreshes = Vec::new();
+    for source in sources {
+        refreshes.push(source.run());
+    }
+    let all = async {
+        tokio::join!(join_all(refreshes), add_initial_users(&broker), remove_tokens(&broker))
+    };
+    stop.run_until_cancelled(all).await;
+}
+
+async fn add_initial_users(broker: &Broker) {
+    let users = broker.logins.initial_credentials(&broker.cluster_id);
+    while !users.is_empty() && !broker.image().credentials().has_initial_users() {
+        if broker.quorum.leads() {
+            // The leadership may have ended meanwhile; its successor does this as well.
+            broker.controller.submit_for_others(AddInitialUsers(users.to_vec())).await.ok();
+        }
+        sleep(RETRY).await;
+    }
+}
+
+async fn remove_tokens(broker: &Broker) {
+    let interval = broker.configs.static_long("delegation.token.expiry.check.interval.ms");
+    let interval = Duration::from_millis(interval.unsigned_abs()).max(RETRY);
+    loop {
+        sleep(interval).await;
+        let command = RemoveExpiredTokens { now_ms: broker.clock.now_ms() };
+        while broker.quorum.leads()
+            && let Ok(tokens @ 1..) = broker.controller.submit_for_others(command).await
+        {
+            tracing::info!(tokens, "removed delegation tokens that had expired");
+        }
+    }
+}

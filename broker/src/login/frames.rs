@@ -1,0 +1,125 @@
+//! From the frames of a connection with SASL to its [`Login`], and back.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use protocol::messages::{
+    ApiVersionsResponse, SaslAuthenticateRequest, SaslHandshakeRequest, SaslHandshakeResponse,
+};
+use protocol::{ApiKey, Decoder, ErrorCode, Message, Str};
+use ring::rand::{SystemRandom, generate};
+use security::sasl::Refusal;
+
+use super::accounts::Known;
+use super::machine::{Framing, Route};
+use super::turn::{FAILED, Head, Turn};
+use super::{audit, is_current};
+use crate::connection::{CloseReason, Reply};
+use crate::context::Broker;
+use crate::session::Session;
+
+/// Answers a frame that belongs to a login, or that must not be served. `None`: the frame is to be dispatched.
+pub(crate) fn intercept(
+    broker: &Arc<Broker>,
+    session: &mut Session,
+    frame: &Bytes,
+) -> Option<Reply> {
+    let login = session.login()?;
+    let number = |at: usize| Some(i16::from_be_bytes(*frame.get(at..)?.first_chunk()?));
+    let api = number(0).and_then(|key| ApiKey::try_from(key).ok());
+    let (route, is_unconfirmed) = {
+        let mut login = login.lock();
+        let route = login.route(api, number(2).unwrap_or(-1), broker.clock.monotonic_ms());
+        (route, login.unconfirmed.is_some())
+    };
+    if route == Route::Dispatch && !is_unconfirmed {
+        session.take_up_login();
+        return None;
+    }
+    let (login, identity) = (Arc::clone(login), Arc::clone(session.identity()));
+    let turn = Turn { broker: Arc::clone(broker), login, identity };
+    let reply = match route {
+        Route::Dispatch => match confirm(&turn) {
+            Ok(()) => {
+                session.take_up_login();
+                return None;
+            }
+            Err(reason) => Err(reason),
+        },
+        Route::Handshake => handshake(&turn, session, frame),
+        Route::Message(Framing::Raw) => turn.message(session, None, frame.clone()),
+        Route::Message(Framing::Requests) => read::<SaslAuthenticateRequest>(frame)
+            .and_then(|(head, request)| turn.message(session, Some(head), request.auth_bytes)),
+        Route::Interrupts => interruption(&turn, session, api, frame),
+        Route::Ended => Err(CloseReason::Login(FAILED)),
+        Route::Close(why) => {
+            turn.audit(&Refusal::new("", why));
+            Err(CloseReason::Login(why))
+        }
+    };
+    Some(reply.unwrap_or_else(Reply::Close))
+}
+
+/// A login by metadata that may have been old is checked once more when this node has caught up.
+fn confirm(turn: &Turn) -> Result<(), CloseReason> {
+    if !is_current(&turn.broker) {
+        return Ok(());
+    }
+    let known = Known::new(&turn.broker, turn.listener()?);
+    match turn.login.lock().unconfirmed.take() {
+        Some(earlier) if !known.confirms(&earlier) => {
+            Err(CloseReason::Login("the user's credential has changed"))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn handshake(turn: &Turn, session: &mut Session, frame: &Bytes) -> Result<Reply, CloseReason> {
+    let (head, request) = read::<SaslHandshakeRequest>(frame)?;
+    let enabled = turn.listener()?.mechanisms.keys();
+    let mechanisms = enabled.clone().map(|mechanism| Str::from(mechanism.name())).collect();
+    let mut response = SaslHandshakeResponse { error_code: 0, mechanisms };
+    let Some(mechanism) = enabled.copied().find(|known| request.mechanism == known.name()) else {
+        let asked: String = request.mechanism.chars().take(32).collect();
+        turn.audit(&Refusal::new("", format!("the mechanism {asked} is not enabled")));
+        response.error_code = ErrorCode::UNSUPPORTED_SASL_MECHANISM.0;
+        return turn.refuse(session, head.answer(ApiKey::SaslHandshake, &response));
+    };
+    let random = generate::<[u8; 16]>(&SystemRandom::new());
+    let random = random.map_err(|_| CloseReason::Login("the system gives no random bytes"))?;
+    let nonce = format!("{:032x}", u128::from_be_bytes(random.expose()));
+    let framing = if head.version == 0 { Framing::Raw } else { Framing::Requests };
+    if let Err(refusal) = turn.login.lock().begin(mechanism, framing, nonce) {
+        audit::failed(&turn.broker, &turn.identity, Some(mechanism), &refusal);
+    }
+    head.answer(ApiKey::SaslHandshake, &response).map(Reply::Now)
+}
+
+/// The two requests that a confused client may repeat get an answer before the connection ends.
+fn interruption(
+    turn: &Turn,
+    session: &mut Session,
+    api: Option<ApiKey>,
+    frame: &Bytes,
+) -> Result<Reply, CloseReason> {
+    const WHY: &str = "another request came within the SASL exchange";
+    turn.audit(&Refusal::new("", WHY));
+    let (head, error_code) =
+        (Head::read(&mut Decoder::new(frame.clone()))?, ErrorCode::ILLEGAL_SASL_STATE.0);
+    let answer = match api {
+        Some(key @ ApiKey::SaslHandshake) => {
+            head.answer(key, &SaslHandshakeResponse { error_code, ..Default::default() })
+        }
+        Some(key @ ApiKey::ApiVersions) => {
+            head.answer(key, &ApiVersionsResponse { error_code, ..Default::default() })
+        }
+        _ => Err(CloseReason::Login(WHY)),
+    };
+    turn.refuse(session, answer)
+}
+
+fn read<R: Message>(frame: &Bytes) -> Result<(Head, R), CloseReason> {
+    let mut decoder = Decoder::new(frame.clone());
+    let head = Head::read(&mut decoder)?;
+    Ok((head, R::decode(&mut decoder, head.version)?))
+}

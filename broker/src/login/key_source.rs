@@ -1,0 +1,172 @@
+//! [`KeySource`]: an identity provider's public keys, kept up to date.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use reqwest::Url;
+use security::sasl::oauth::{KeySet, Token};
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, sleep, timeout};
+use transport::Properties;
+
+use super::settings::Settings;
+
+pub(super) const URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
+const MAX_BYTES: usize = 1 << 20;
+/// So long a request for the keys may take, and so long a login waits for it.
+const TIMEOUT: Duration = Duration::from_secs(5);
+const MIN_PAUSE: Duration = Duration::from_millis(10);
+
+#[derive(Debug)]
+pub(super) struct KeySource {
+    place: Place,
+    refresh: Duration,
+    first_backoff: Duration,
+    /// Also the least time between two requests that unknown keys cause: anybody can send a token with one.
+    max_backoff: Duration,
+    known: watch::Sender<Known>,
+    wanted: Notify,
+}
+
+#[derive(Debug)]
+enum Place {
+    File(PathBuf),
+    Web(reqwest::Client, Url),
+}
+
+#[derive(Debug)]
+struct Known {
+    keys: Option<Arc<KeySet>>,
+    /// When the last request ended, with or without success.
+    asked: Instant,
+}
+
+impl KeySource {
+    /// A file is read at once. As in Kafka, the `ssl.*` keys for https are options of the JAAS entry.
+    pub(super) fn new(
+        url: &str,
+        settings: &Settings<'_>,
+        options: &Properties,
+    ) -> Result<Self, String> {
+        let place = Place::of(url, options).map_err(|why| format!("{URL}: {why}"))?;
+        let keys = match &place {
+            Place::File(path) => Some(Arc::new(read(path).map_err(|why| format!("{URL}: {why}"))?)),
+            Place::Web(..) => None,
+        };
+        let pause = |key: &str| {
+            settings.millis(&format!("sasl.oauthbearer.jwks.endpoint.{key}")).max(MIN_PAUSE)
+        };
+        Ok(Self {
+            place,
+            refresh: pause("refresh.ms"),
+            first_backoff: pause("retry.backoff.ms"),
+            max_backoff: pause("retry.backoff.max.ms"),
+            known: watch::Sender::new(Known { keys, asked: Instant::now() }),
+            wanted: Notify::new(),
+        })
+    }
+
+    /// `None` until they have been read once. Later failures leave them as they are.
+    pub(super) fn keys(&self) -> Option<Arc<KeySet>> {
+        self.known.borrow().keys.clone()
+    }
+
+    /// Asks for newer keys if a client's first message needs them. Returns a wait for them, unless they cannot come soon; its result is
+    /// whether there are keys at all.
+    pub(super) fn ask_for(&self, message: &[u8]) -> Option<impl Future<Output = bool> + use<>> {
+        let token = Token::in_message(message)?;
+        let mut known = self.known.subscribe();
+        let (keys, asked) = {
+            let now = known.borrow_and_update();
+            (now.keys.clone(), now.asked)
+        };
+        if let Some(keys) = keys {
+            keys.lacks_key_of(&token).then(|| self.wanted.notify_one())?;
+            if asked.elapsed() < self.max_backoff {
+                return None;
+            }
+        }
+        Some(async move {
+            timeout(TIMEOUT, known.changed()).await.ok();
+            known.borrow().keys.is_some()
+        })
+    }
+
+    /// Reads the keys again and again.
+    pub(super) async fn run(&self) {
+        let mut backoff = self.first_backoff;
+        loop {
+            let keys = self.place.load().await.map(Arc::new);
+            self.known.send_modify(|known| {
+                known.keys = keys.clone().ok().or(known.keys.take());
+                known.asked = Instant::now();
+            });
+            if let Err(why) = keys {
+                tracing::warn!("the keys at {URL} cannot be read: {why}");
+                sleep(backoff).await;
+                backoff = backoff.saturating_mul(2).min(self.max_backoff);
+                continue;
+            }
+            backoff = self.first_backoff;
+            let wanted = async {
+                sleep(self.max_backoff).await;
+                self.wanted.notified().await;
+            };
+            timeout(self.refresh, wanted).await.ok();
+        }
+    }
+}
+
+impl Place {
+    fn of(url: &str, options: &Properties) -> Result<Self, String> {
+        let url = Url::parse(url).map_err(|error| error.to_string())?;
+        match url.scheme() {
+            "file" => url.to_file_path().map(Self::File).map_err(|()| "it is no path".to_owned()),
+            "http" | "https" => {
+                let client = transport::http::client(options).map_err(|error| error.to_string())?;
+                // A redirection could lead from https to http.
+                let client = client.timeout(TIMEOUT).redirect(reqwest::redirect::Policy::none());
+                Ok(Self::Web(client.build().map_err(causes)?, url))
+            }
+            _ => Err("it begins with none of https:, http: and file:".to_owned()),
+        }
+    }
+
+    async fn load(&self) -> Result<KeySet, String> {
+        match self {
+            Self::File(path) => {
+                let path = path.clone();
+                tokio::task::spawn_blocking(move || read(&path)).await.map_err(|e| e.to_string())?
+            }
+            Self::Web(client, url) => download(client, url).await,
+        }
+    }
+}
+
+fn read(path: &Path) -> Result<KeySet, String> {
+    let json = std::fs::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
+    KeySet::parse(&json).map_err(|error| format!("{}: {error}", path.display()))
+}
+
+async fn download(client: &reqwest::Client, url: &Url) -> Result<KeySet, String> {
+    let mut response = client.get(url.clone()).send().await.map_err(causes)?;
+    if !response.status().is_success() {
+        return Err(format!("the answer is {}", response.status()));
+    }
+    let mut json = Vec::new();
+    while let Some(chunk) = response.chunk().await.map_err(causes)? {
+        json.extend_from_slice(&chunk);
+        if json.len() > MAX_BYTES {
+            return Err(format!("the answer has more than {MAX_BYTES} bytes"));
+        }
+    }
+    KeySet::parse(&json).map_err(|error| error.to_string())
+}
+
+/// Without the address, which may have a password.
+fn causes(error: reqwest::Error) -> String {
+    let error: &dyn std::error::Error = &error.without_url();
+    let causes = std::iter::successors(Some(error), |&error| error.source());
+    causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
+}

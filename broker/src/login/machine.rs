@@ -1,0 +1,185 @@
+//! [`Login`]: where one connection is in its login. No I/O; time is a parameter.
+
+use protocol::ApiKey;
+use security::sasl::{Accounts, Mechanism, Proved, Refusal, ServerExchange, Step};
+
+use super::accounts::Unconfirmed;
+
+/// A client logs in again (KIP-368) at most this often.
+const MIN_RENEWAL_INTERVAL_MS: u64 = 1000;
+
+#[derive(Debug, Default)]
+pub(crate) struct Login {
+    phase: Phase,
+    /// That of the first handshake.
+    mechanism: Option<Mechanism>,
+    /// Who has logged in last.
+    proved: Option<Proved>,
+    /// When that session ends, and when the client last began to renew it, by the monotonic clock.
+    ends_ms: Option<u64>,
+    renewed_ms: Option<u64>,
+    /// Set while the login rests on metadata that may be old.
+    pub(super) unconfirmed: Option<Box<Unconfirmed>>,
+}
+
+#[derive(Debug, Default)]
+enum Phase {
+    #[default]
+    New,
+    HasVersions,
+    Exchange(Box<ServerExchange>, Framing),
+    LoggedIn,
+    Failed,
+}
+
+/// How the messages of a mechanism travel.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Framing {
+    /// Each is a frame: after SaslHandshake version 0.
+    Raw,
+    /// In SaslAuthenticate.
+    Requests,
+}
+
+/// What is to be done with a frame.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Route {
+    Dispatch,
+    Handshake,
+    Message(Framing),
+    /// A request other than SaslAuthenticate within an exchange.
+    Interrupts,
+    Close(&'static str),
+    /// The login has failed before.
+    Ended,
+}
+
+/// The times that decide how long a session lasts.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Times {
+    pub(super) now_ms: i64,
+    pub(super) monotonic_ms: u64,
+    pub(super) max_session_ms: Option<u64>,
+}
+
+/// The answer to a message of a mechanism.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Answer {
+    pub(super) bytes: Vec<u8>,
+    /// 0 for a session without an end.
+    pub(super) lifetime_ms: u64,
+}
+
+impl Login {
+    /// Who has logged in last. The session may have ended.
+    pub(crate) fn proved(&self) -> Option<&Proved> {
+        self.proved.as_ref()
+    }
+
+    pub(super) fn mechanism(&self) -> Option<Mechanism> {
+        self.mechanism
+    }
+
+    pub(super) fn is_complete(&self) -> bool {
+        matches!(self.phase, Phase::LoggedIn)
+    }
+
+    pub(super) fn exchange(&self) -> Option<&ServerExchange> {
+        if let Phase::Exchange(exchange, _) = &self.phase { Some(exchange) } else { None }
+    }
+
+    /// `api` and `version` are what the frame begins with; they mean nothing in a raw message.
+    pub(super) fn route(&mut self, api: Option<ApiKey>, version: i16, monotonic_ms: u64) -> Route {
+        let may_renew = self.ends_ms.is_some()
+            && self.renewed_ms.is_none_or(|at| monotonic_ms >= at + MIN_RENEWAL_INTERVAL_MS);
+        match (&self.phase, api) {
+            (Phase::LoggedIn, Some(ApiKey::SaslHandshake)) if may_renew => {
+                self.renewed_ms = Some(monotonic_ms);
+                Route::Handshake
+            }
+            (Phase::LoggedIn, _) if self.ends_ms.is_some_and(|end| monotonic_ms > end) => {
+                Route::Close("the session has expired")
+            }
+            (Phase::LoggedIn, _) => Route::Dispatch,
+            (Phase::New, Some(ApiKey::ApiVersions)) => {
+                // A client whose version is too new asks again.
+                if ApiKey::ApiVersions.versions().contains(&version) {
+                    self.phase = Phase::HasVersions;
+                }
+                Route::Dispatch
+            }
+            (Phase::New | Phase::HasVersions, Some(ApiKey::SaslHandshake)) => Route::Handshake,
+            (Phase::New | Phase::HasVersions, _) => Route::Close(
+                "a request came before the SASL handshake: check the client's security.protocol",
+            ),
+            (Phase::Exchange(_, Framing::Raw), _) => Route::Message(Framing::Raw),
+            (Phase::Exchange(..), Some(ApiKey::SaslAuthenticate)) => {
+                Route::Message(Framing::Requests)
+            }
+            (Phase::Exchange(..), _) => Route::Interrupts,
+            (Phase::Failed, _) => Route::Ended,
+        }
+    }
+
+    /// Begins an exchange by a mechanism that is enabled. If it is another than before, the next frame ends the connection.
+    pub(super) fn begin(
+        &mut self,
+        mechanism: Mechanism,
+        framing: Framing,
+        nonce: String,
+    ) -> Result<(), Refusal> {
+        if *self.mechanism.get_or_insert(mechanism) != mechanism {
+            self.phase = Phase::Failed;
+            return Err(Refusal::new("", format!("the client has changed to {mechanism}")));
+        }
+        self.phase = Phase::Exchange(Box::new(ServerExchange::new(mechanism, nonce)), framing);
+        Ok(())
+    }
+
+    /// No further frame is served.
+    pub(super) fn fail(&mut self) {
+        self.phase = Phase::Failed;
+    }
+
+    /// Takes a message of the mechanism.
+    pub(super) fn step(
+        &mut self,
+        message: &[u8],
+        accounts: &impl Accounts,
+        times: Times,
+    ) -> Result<Answer, Refusal> {
+        let Phase::Exchange(exchange, framing) = std::mem::replace(&mut self.phase, Phase::Failed)
+        else {
+            return Err(Refusal::new("", "no exchange has begun"));
+        };
+        match exchange.step(message, accounts)? {
+            Step::Continue(exchange, bytes) => {
+                self.phase = Phase::Exchange(Box::new(exchange), framing);
+                Ok(Answer { bytes, lifetime_ms: 0 })
+            }
+            Step::Complete(proved, bytes) => {
+                Ok(Answer { bytes, lifetime_ms: self.complete(proved, times)? })
+            }
+        }
+    }
+
+    fn complete(&mut self, proved: Proved, times: Times) -> Result<u64, Refusal> {
+        let new = &proved.principal;
+        if let Some(old) = self.proved.as_ref().map(|of| &of.principal).filter(|old| *old != new) {
+            let [from, to] = [old, new].map(|of| format!("{}.{}", of.kind(), of.name()));
+            let message =
+                format!("Cannot change principals during re-authentication from {from}: {to}");
+            return Err(
+                Refusal::new(new.name(), "the connection is another user's").saying(message)
+            );
+        }
+        let left = |end: i64| u64::try_from(end.saturating_sub(times.now_ms)).unwrap_or(0).max(1);
+        let lifetime_ms = proved.expires_ms.map(left).into_iter().chain(times.max_session_ms).min();
+        self.ends_ms = lifetime_ms.map(|ms| times.monotonic_ms.saturating_add(ms));
+        (self.phase, self.proved) = (Phase::LoggedIn, Some(proved));
+        Ok(lifetime_ms.unwrap_or(0))
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,97 @@
+//! SASL logins. Every frame of a listener with SASL comes here before it is dispatched.
+//!
+//! | module | what |
+//! |---|---|
+//! | [`machine`] | where one connection is in its login, and which request may come next |
+//! | [`frames`], [`turn`] | from frames to that machine, and back |
+//! | [`accounts`] | the users, tokens and keys that this node knows |
+//! | [`settings`], [`oauth`], [`jaas_file`] | what a listener is configured with |
+//! | [`key_source`] | an identity provider's keys |
+//! | [`audit`] | the log and the count of logins |
+//! | [`duties`] | what is done by the clock |
+//!
+//! Invariant: nobody is refused, and nobody stays logged in, because of metadata that is older than this node's start.
+
+mod accounts;
+mod audit;
+pub(crate) mod duties;
+mod frames;
+pub(crate) mod jaas_file;
+mod key_source;
+mod machine;
+mod oauth;
+mod settings;
+mod turn;
+
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+
+use protocol::Str;
+use security::sasl::scram::{Credential, Hash, InitialUser};
+use security::token::TokenKey;
+
+pub(crate) use frames::intercept;
+pub(crate) use machine::Login;
+use settings::{ListenerLogin, Settings};
+
+use crate::config::{Configs, PropertiesError};
+use crate::context::Broker;
+use crate::listener::Listeners;
+
+/// The config that `--add-scram` sets.
+const INITIAL_USERS: &str = "sasl.scram.initial.users";
+const TOKEN_KEY: &str = "delegation.token.secret.key";
+
+/// How clients log in to this node.
+#[derive(Debug)]
+pub(crate) struct Logins {
+    /// Those with SASL, by name.
+    listeners: BTreeMap<Str, ListenerLogin>,
+    initial_users: Vec<InitialUser>,
+    initial_credentials: OnceLock<Vec<(String, Hash, Credential)>>,
+    /// Without it there are no delegation tokens.
+    pub(crate) token_key: Option<TokenKey>,
+}
+
+impl Logins {
+    /// # Errors
+    /// What is configured cannot be served, or only more openly than it is meant.
+    pub(crate) fn of(configs: &Configs, listeners: &Listeners) -> Result<Self, PropertiesError> {
+        let fault = |why: String| PropertiesError(vec![why]);
+        let mut logins = BTreeMap::new();
+        for listener in listeners.iter() {
+            let is_for_nodes = listener.is_controller || listener.name == listeners.primary().name;
+            let login = ListenerLogin::of(listener.protocol, &listener.properties, is_for_nodes)
+                .map_err(|why| fault(format!("listener {}: {why}", listener.name)))?;
+            logins.extend(login.map(|login| (listener.name.clone(), login)));
+        }
+        let general = Settings::general(&listeners.primary().properties);
+        for key in [INITIAL_USERS, TOKEN_KEY].into_iter().filter(|_| !logins.is_empty()) {
+            general.secret(key).map_err(fault)?;
+        }
+        let initial_users = InitialUser::parse_list(&configs.static_text(INITIAL_USERS))
+            .map_err(|error| fault(format!("--add-scram ({INITIAL_USERS}): {error}")))?;
+        let token_key = TokenKey::new(configs.static_text(TOKEN_KEY).trim());
+        Ok(Self {
+            listeners: logins,
+            initial_users,
+            initial_credentials: OnceLock::new(),
+            token_key,
+        })
+    }
+
+    /// Whether a listener has SASL.
+    pub(crate) fn are_used(&self) -> bool {
+        !self.listeners.is_empty()
+    }
+
+    fn initial_credentials(&self, cluster_id: &str) -> &[(String, Hash, Credential)] {
+        let row = |user: &InitialUser| (user.name.clone(), user.hash, user.credential(cluster_id));
+        self.initial_credentials.get_or_init(|| self.initial_users.iter().map(row).collect())
+    }
+}
+
+/// Whether the image has all that was committed before this node started. A broker that serves has its own registration.
+fn is_current(broker: &Broker) -> bool {
+    broker.authorization.is_caught_up() || (broker.roles.broker && broker.lifecycle.is_serving())
+}

@@ -1,0 +1,164 @@
+//! [`ListenerLogin`]: the SASL settings of one listener.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use security::sasl::jaas::{self, Entry};
+use security::sasl::{Mechanism, plain};
+use transport::{Properties, SecurityProtocol};
+
+use super::oauth::Validator;
+use crate::config::{broker_configs, list_items};
+
+pub(super) const HANDLER: &str = "sasl.server.callback.handler.class";
+const HANDLERS: &[&str] = &[
+    "PlainServerCallbackHandler",
+    "ScramServerCallbackHandler",
+    "OAuthBearerValidatorCallbackHandler",
+    "OAuthBearerUnsecuredValidatorCallbackHandler",
+];
+
+#[derive(Debug, Default)]
+pub(super) struct ListenerLogin {
+    pub(super) mechanisms: BTreeMap<Mechanism, Offer>,
+    pub(super) plain_users: plain::Users,
+    pub(super) oauth: Option<Validator>,
+    pub(super) failure_delay: Duration,
+    /// Other nodes log in here, and must be able to before this one has the metadata.
+    pub(super) is_for_nodes: bool,
+}
+
+/// A mechanism that is enabled.
+#[derive(Debug)]
+pub(super) struct Offer {
+    /// `connections.max.reauth.ms`.
+    pub(super) max_session_ms: Option<u64>,
+    /// It has the name and password with which this node logs in to others.
+    pub(super) jaas: Option<Entry>,
+}
+
+impl ListenerLogin {
+    /// `None` for a listener without SASL.
+    pub(super) fn of(
+        protocol: SecurityProtocol,
+        properties: &Properties,
+        is_for_nodes: bool,
+    ) -> Result<Option<Self>, String> {
+        let general = Settings::general(properties);
+        if protocol != SecurityProtocol::Plaintext {
+            general.class("principal.builder.class", &["DefaultKafkaPrincipalBuilder"])?;
+        }
+        if !protocol.has_sasl() {
+            return Ok(None);
+        }
+        let failure_delay = general.millis("connection.failed.authentication.delay.ms");
+        let mut login = Self { failure_delay, is_for_nodes, ..Self::default() };
+        let enabled = general.text("sasl.enabled.mechanisms").unwrap_or_default();
+        for name in list_items(enabled) {
+            match Mechanism::named(name) {
+                Some(mechanism) => login.enable(mechanism, properties)?,
+                None => tracing::warn!(mechanism = name, "this SASL mechanism is not offered"),
+            }
+        }
+        if login.mechanisms.is_empty() {
+            return Err(format!(
+                "sasl.enabled.mechanisms is `{enabled}`: enable PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER; GSSAPI is not supported"
+            ));
+        }
+        Ok(Some(login))
+    }
+
+    fn enable(&mut self, mechanism: Mechanism, properties: &Properties) -> Result<(), String> {
+        let prefix = format!("{}.", mechanism.name().to_ascii_lowercase());
+        let key = format!("{prefix}sasl.jaas.config");
+        let text = Settings::general(properties).secret(&key)?;
+        let jaas = text.map(jaas::parse).transpose().map_err(|error| format!("{key}: {error}"))?;
+        let module = login_module(mechanism);
+        if jaas.as_ref().is_some_and(|entry| entry.module != module) {
+            return Err(format!(
+                "{key}: the login module must be {module}: Java classes are not loaded"
+            ));
+        }
+        let settings = Settings { properties, prefix };
+        settings.class(HANDLER, HANDLERS)?;
+        match (mechanism, &jaas) {
+            (Mechanism::Plain, Some(entry)) => self.plain_users = plain::Users::of(entry),
+            (Mechanism::Plain, None) => {
+                return Err(format!(
+                    "PLAIN has no users: name them in listener.name.<listener>.{key}"
+                ));
+            }
+            (Mechanism::OauthBearer, _) => {
+                self.oauth = Some(Validator::of(&settings, jaas.as_ref())?)
+            }
+            _ => {}
+        }
+        let max_session_ms =
+            Some(settings.number("connections.max.reauth.ms")).filter(|ms| *ms > 0);
+        self.mechanisms.insert(mechanism, Offer { max_session_ms, jaas });
+        Ok(())
+    }
+}
+
+/// The Java class that a JAAS entry for a mechanism names.
+pub(super) fn login_module(mechanism: Mechanism) -> &'static str {
+    match mechanism {
+        Mechanism::Plain => "org.apache.kafka.common.security.plain.PlainLoginModule",
+        Mechanism::OauthBearer => {
+            "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule"
+        }
+        _ => "org.apache.kafka.common.security.scram.ScramLoginModule",
+    }
+}
+
+/// A listener's properties, whose types have been checked.
+pub(super) struct Settings<'a> {
+    properties: &'a Properties,
+    /// Keys that begin with it win.
+    prefix: String,
+}
+
+impl<'a> Settings<'a> {
+    pub(super) fn general(properties: &'a Properties) -> Self {
+        Self { properties, prefix: String::new() }
+    }
+
+    /// What is set, or the default; `None` for an empty text.
+    pub(super) fn text(&self, key: &str) -> Option<&'a str> {
+        let own = self.properties.get(&format!("{}{key}", self.prefix));
+        let set = own.or_else(|| self.properties.get(key)).map(|value| value.trim());
+        let default = || broker_configs().find(|def| def.name == key)?.default;
+        set.or_else(default).filter(|value| !value.is_empty())
+    }
+
+    /// 0 for a negative one.
+    pub(super) fn number(&self, key: &str) -> u64 {
+        self.text(key).and_then(|value| value.parse().ok()).unwrap_or(0)
+    }
+
+    pub(super) fn millis(&self, key: &str) -> Duration {
+        Duration::from_millis(self.number(key))
+    }
+
+    /// Taken for the password itself, a reference to one could be guessed.
+    pub(super) fn secret(&self, key: &str) -> Result<Option<&'a str>, String> {
+        match (self.text(key), self.text("config.providers")) {
+            (Some(value), Some(_)) if value.contains("${") => Err(format!(
+                "{key} refers to a config provider, and none is loaded: write the value itself"
+            )),
+            (value, _) => Ok(value),
+        }
+    }
+
+    /// Which of some classes of Kafka's a key names, without its package.
+    pub(super) fn class(&self, key: &str, known: &[&str]) -> Result<Option<&'a str>, String> {
+        let Some(class) = self.text(key) else { return Ok(None) };
+        let name = class.strip_prefix("org.apache.kafka.").and_then(|rest| rest.rsplit('.').next());
+        name.filter(|name| known.contains(name)).map(Some).ok_or_else(|| {
+            format!("{key} is {class}: Java classes are not loaded, and without this one the broker could admit clients that it would refuse")
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,178 @@
+//! [`Turn`]: one message of a mechanism, and its answer.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+use protocol::messages::SaslAuthenticateResponse;
+use protocol::{ApiKey, Decoder, ErrorCode, Message, Segment, Str, frame};
+use security::sasl::{Mechanism, Refusal, ServerExchange};
+use tokio::time::sleep;
+
+use super::accounts::Known;
+use super::machine::{Answer, Login, Times};
+use super::settings::ListenerLogin;
+use super::{audit, is_current};
+use crate::connection::{CloseReason, Reply};
+use crate::context::Broker;
+use crate::dispatch::encode;
+use crate::session::{Identity, Session};
+
+pub(super) const FAILED: &str = "the login has failed";
+/// A client whose connection ends without an answer tries again; one that is refused gives up.
+const NOT_YET: &str = "the login cannot be checked yet";
+
+/// A response, or why the connection ends without one.
+type Encoded = Result<Vec<Segment>, CloseReason>;
+
+pub(super) struct Turn {
+    pub(super) broker: Arc<Broker>,
+    pub(super) login: Arc<Mutex<Login>>,
+    pub(super) identity: Arc<Identity>,
+}
+
+/// What a response repeats of its request.
+#[derive(Clone, Copy)]
+pub(super) struct Head {
+    pub(super) version: i16,
+    correlation_id: i32,
+}
+
+impl Head {
+    pub(super) fn read(decoder: &mut Decoder) -> Result<Self, CloseReason> {
+        let header = frame::decode_request_header(decoder)?;
+        Ok(Self { version: header.api_version, correlation_id: header.correlation_id })
+    }
+
+    pub(super) fn answer(self, key: ApiKey, response: &impl Message) -> Encoded {
+        encode(key, self.version, self.correlation_id, response)
+    }
+}
+
+impl Turn {
+    pub(super) fn listener(&self) -> Result<&ListenerLogin, CloseReason> {
+        let found = self.broker.logins.listeners.get(&self.identity.listener);
+        found.ok_or(CloseReason::Login("the listener has no mechanisms"))
+    }
+
+    pub(super) fn audit(&self, refusal: &Refusal) {
+        audit::failed(&self.broker, &self.identity, self.login.lock().mechanism(), refusal);
+    }
+
+    /// Answers after `connection.failed.authentication.delay.ms`, and ends the connection.
+    pub(super) fn refuse(
+        &self,
+        session: &mut Session,
+        answer: Encoded,
+    ) -> Result<Reply, CloseReason> {
+        self.login.lock().fail();
+        session.close_after_replies(CloseReason::Login(FAILED));
+        Ok(Reply::Exclusive(sleep(self.listener()?.failure_delay).map(|()| answer).boxed()))
+    }
+
+    /// Answers a message; one without a `head` is raw.
+    pub(super) fn message(
+        self,
+        session: &mut Session,
+        head: Option<Head>,
+        message: Bytes,
+    ) -> Result<Reply, CloseReason> {
+        let listener = self.listener()?;
+        let Some(wait) = self.wait(listener, &message) else {
+            return match self.step(listener, head, &message) {
+                Ok(answer) => answer.map(Reply::Now),
+                Err(answer) => self.refuse(session, answer),
+            };
+        };
+        Ok(Reply::Exclusive(Box::pin(async move {
+            if !wait.await {
+                return Err(CloseReason::Login(NOT_YET));
+            }
+            let listener = self.listener()?;
+            match self.step(listener, head, &message) {
+                Ok(answer) => answer,
+                // The next frame ends the connection.
+                Err(answer) => sleep(listener.failure_delay).map(|()| answer).await,
+            }
+        })))
+    }
+
+    /// The wait for what a first message cannot be checked without; false if that has not come.
+    fn wait(&self, listener: &ListenerLogin, message: &[u8]) -> Option<BoxFuture<'static, bool>> {
+        let login = self.login.lock();
+        match login.mechanism().filter(|_| login.exchange().is_some_and(ServerExchange::is_new))? {
+            Mechanism::Plain => None,
+            Mechanism::OauthBearer => {
+                listener.oauth.as_ref()?.key_source()?.ask_for(message).map(FutureExt::boxed)
+            }
+            _ if listener.is_for_nodes || is_current(&self.broker) => None,
+            _ => {
+                let broker = Arc::clone(&self.broker);
+                Some(Box::pin(async move { broker.authorization.wait_to_catch_up().await }))
+            }
+        }
+    }
+
+    /// `Err` has the answer to a login that has failed.
+    fn step(
+        &self,
+        listener: &ListenerLogin,
+        head: Option<Head>,
+        message: &[u8],
+    ) -> Result<Encoded, Encoded> {
+        let (broker, mut login) = (&*self.broker, self.login.lock());
+        let (known, mechanism) = (Known::new(broker, listener), login.mechanism());
+        let times = Times {
+            now_ms: broker.clock.now_ms(),
+            monotonic_ms: broker.clock.monotonic_ms(),
+            max_session_ms: mechanism.and_then(|of| listener.mechanisms.get(&of)?.max_session_ms),
+        };
+        let is_logged = login.exchange().is_some_and(|exchange| exchange.refusal().is_some());
+        let outcome = login.step(message, &known, times);
+        if let Some(unconfirmed) = known.into_unconfirmed() {
+            login.unconfirmed = Some(Box::new(unconfirmed));
+        }
+        let refusal = outcome.as_ref().err().or_else(|| login.exchange()?.refusal());
+        if let Some(refusal) = refusal.filter(|_| !is_logged) {
+            audit::failed(broker, &self.identity, mechanism, refusal);
+        } else if let Some(proved) = login.proved().filter(|_| login.is_complete()) {
+            audit::succeeded(broker, &self.identity, mechanism, proved);
+        }
+        match (outcome, head) {
+            (Ok(answer), _) => Ok(accepted(head, answer)),
+            (Err(_), _) if login.unconfirmed.is_some() => Err(Err(CloseReason::Login(NOT_YET))),
+            (Err(refusal), Some(head)) => Err(refused(head, refusal, &login)),
+            (Err(_), None) => Err(Err(CloseReason::Login(FAILED))),
+        }
+    }
+}
+
+fn accepted(head: Option<Head>, Answer { bytes, lifetime_ms }: Answer) -> Encoded {
+    let Some(head) = head else {
+        let length = (bytes.len() as u32).to_be_bytes();
+        return Ok(vec![Segment::Bytes([&length[..], &bytes[..]].concat().into())]);
+    };
+    let response = SaslAuthenticateResponse {
+        error_code: 0,
+        error_message: None,
+        auth_bytes: bytes.into(),
+        session_lifetime_ms: i64::try_from(lifetime_ms).unwrap_or(i64::MAX),
+    };
+    head.answer(ApiKey::SaslAuthenticate, &response)
+}
+
+fn refused(head: Head, refusal: Refusal, login: &Login) -> Encoded {
+    let message = refusal.message.unwrap_or_else(|| {
+        let again = if login.proved().is_some() { "re-" } else { "" };
+        let mechanism = login.mechanism().map_or("", Mechanism::name);
+        format!("Authentication failed during {again}authentication due to invalid credentials with SASL mechanism {mechanism}")
+    });
+    let response = SaslAuthenticateResponse {
+        error_code: ErrorCode::SASL_AUTHENTICATION_FAILED.0,
+        error_message: Some(Str::from(message)),
+        ..Default::default()
+    };
+    head.answer(ApiKey::SaslAuthenticate, &response)
+}

@@ -1,0 +1,153 @@
+//! SASL logins, over real sockets.
+
+mod oauth;
+mod scram;
+mod tokens;
+
+use std::path::Path;
+use std::time::Duration;
+
+use broker::{Broker, BrokerConfig, BrokerHandle};
+use protocol::messages::{
+    ApiVersionsRequest, MetadataRequest, SaslAuthenticateRequest, SaslAuthenticateResponse,
+    SaslHandshakeRequest,
+};
+use protocol::{ErrorCode, Str};
+use security::sasl::ClientExchange;
+use security::sasl::scram::Hash;
+use tempfile::TempDir;
+
+use crate::wire::Conn;
+
+const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required user_alice=a-pw user_bob=b-pw;";
+
+/// The listener `INSIDE` is plain; `OUTSIDE` has SASL.
+fn config(dir: &Path) -> BrokerConfig {
+    BrokerConfig::local(dir)
+        .with("listeners", "INSIDE://127.0.0.1:0,OUTSIDE://127.0.0.1:0")
+        .with("listener.security.protocol.map", "INSIDE:PLAINTEXT,OUTSIDE:SASL_PLAINTEXT")
+        .with("inter.broker.listener.name", "INSIDE")
+        .with("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512")
+        .with("listener.name.outside.plain.sasl.jaas.config", PLAIN)
+        .with("connection.failed.authentication.delay.ms", "1")
+}
+
+/// Only a failing test waits for the deadline.
+async fn in_time(test: impl Future<Output = ()>) {
+    tokio::time::timeout(Duration::from_secs(90), test).await.expect("the test ends in time");
+}
+
+async fn connect(broker: &BrokerHandle) -> Conn {
+    Conn::to(broker.listener_addr("OUTSIDE").unwrap()).await
+}
+
+fn handshake(mechanism: &str) -> SaslHandshakeRequest {
+    SaslHandshakeRequest { mechanism: Str::copy(mechanism) }
+}
+
+/// The last response of a login.
+async fn exchange(
+    conn: &mut Conn,
+    mechanism: &str,
+    mut client: ClientExchange,
+) -> SaslAuthenticateResponse {
+    assert_eq!(conn.call(1, &handshake(mechanism)).await.error_code, 0);
+    let mut last = SaslAuthenticateResponse::default();
+    // OAUTHBEARER's error is acknowledged by one byte.
+    while last.error_code == 0
+        && let Some(message) = client.step(&last.auth_bytes).unwrap_or(Some(vec![1]))
+    {
+        last = conn.call(2, &SaslAuthenticateRequest { auth_bytes: message.into() }).await;
+    }
+    last
+}
+
+async fn plain(broker: &BrokerHandle, user: &str, password: &str) -> Conn {
+    let mut conn = connect(broker).await;
+    let last = exchange(&mut conn, "PLAIN", ClientExchange::plain(user, password)).await;
+    assert_eq!(last.error_code, 0, "{last:?}");
+    conn
+}
+
+async fn scram(
+    conn: &mut Conn,
+    hash: Hash,
+    user: &str,
+    password: &str,
+) -> SaslAuthenticateResponse {
+    let client = ClientExchange::scram(hash, user, password, false, "nonce");
+    exchange(conn, hash.mechanism().name(), client).await
+}
+
+async fn is_served(conn: &mut Conn) -> bool {
+    conn.send(9, &MetadataRequest::default()).await;
+    conn.frame().await.is_some()
+}
+
+#[tokio::test]
+async fn nothing_is_served_before_a_login() {
+    in_time(async {
+        let dir = TempDir::new().unwrap();
+        let broker = Broker::start(config(dir.path())).await.unwrap();
+        let mut conn = connect(&broker).await;
+        assert_eq!(conn.call(0, &ApiVersionsRequest::default()).await.error_code, 0);
+        assert!(!is_served(&mut conn).await);
+
+        let mut conn = connect(&broker).await;
+        let refused = conn.call(1, &handshake("GSSAPI")).await;
+        assert_eq!(ErrorCode(refused.error_code), ErrorCode::UNSUPPORTED_SASL_MECHANISM);
+        assert_eq!(refused.mechanisms.len(), 3);
+        assert!(!is_served(&mut conn).await);
+
+        let mut conn = connect(&broker).await;
+        let refused = exchange(&mut conn, "PLAIN", ClientExchange::plain("alice", "b-pw")).await;
+        assert_eq!(ErrorCode(refused.error_code), ErrorCode::SASL_AUTHENTICATION_FAILED);
+        assert_eq!(
+            refused.error_message.unwrap(),
+            "Authentication failed: Invalid username or password"
+        );
+        assert!(!is_served(&mut conn).await);
+
+        let mut conn = plain(&broker, "alice", "a-pw").await;
+        let again = conn.call(1, &handshake("PLAIN")).await;
+        assert_eq!(ErrorCode(again.error_code), ErrorCode::ILLEGAL_SASL_STATE);
+        assert!(is_served(&mut conn).await);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn after_a_handshake_of_version_0_messages_are_raw() {
+    in_time(async {
+        let dir = TempDir::new().unwrap();
+        let broker = Broker::start(config(dir.path())).await.unwrap();
+        for (message, is_right) in
+            [(b"\0\0\0\x09\0bob\0b-pw", true), (b"\0\0\0\x09\0bob\0a-pw", false)]
+        {
+            let mut conn = connect(&broker).await;
+            assert_eq!(conn.call(0, &handshake("PLAIN")).await.error_code, 0);
+            conn.write(message).await;
+            assert_eq!(conn.frame().await.map(|frame| frame.len()), is_right.then_some(0));
+            assert!(!is_right || is_served(&mut conn).await);
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_session_is_renewed_by_the_same_user_or_ends() {
+    in_time(async {
+        let dir = TempDir::new().unwrap();
+        let config = config(dir.path()).with("connections.max.reauth.ms", "20");
+        let broker = Broker::start(config).await.unwrap();
+        let mut conn = plain(&broker, "alice", "a-pw").await;
+        let renewed = exchange(&mut conn, "PLAIN", ClientExchange::plain("alice", "a-pw")).await;
+        assert_eq!((renewed.error_code, renewed.session_lifetime_ms), (0, 20));
+        while is_served(&mut conn).await {}
+        let mut conn = plain(&broker, "alice", "a-pw").await;
+        let other = exchange(&mut conn, "PLAIN", ClientExchange::plain("bob", "b-pw")).await;
+        assert_eq!(ErrorCode(other.error_code), ErrorCode::SASL_AUTHENTICATION_FAILED);
+        assert!(!is_served(&mut conn).await);
+    })
+    .await;
+}
