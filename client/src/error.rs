@@ -26,6 +26,22 @@ impl ApiError {
         ErrorCode(code).ok().map_err(Self::new)
     }
 
+    /// The same with the name of the resource, if `code` says that a right on it is missing.
+    pub(crate) fn naming(self, code: ErrorCode, name: &str) -> Self {
+        let kind = match code {
+            _ if code != self.code => return self,
+            ErrorCode::TOPIC_AUTHORIZATION_FAILED => "topic",
+            ErrorCode::GROUP_AUTHORIZATION_FAILED => "group",
+            _ => "transactional id",
+        };
+        Self { code, message: Some(format!("not authorized to access the {kind} {name}")) }
+    }
+
+    /// As [`Self::check`], for a part of an answer that is about one topic.
+    pub(crate) fn check_topic(code: i16, topic: &str) -> Result<(), Self> {
+        Self::check(code).map_err(|e| e.naming(ErrorCode::TOPIC_AUTHORIZATION_FAILED, topic))
+    }
+
     /// `Ok` for code 0, else the error with the broker's words.
     pub(crate) fn check_with(code: i16, message: Option<&protocol::Str>) -> Result<(), Self> {
         let message = message.filter(|m| !m.is_empty()).map(ToString::to_string);

@@ -9,6 +9,7 @@
 //! * [`Consumer`]: fetches assigned partitions, alone or in a group.
 //! * [`GroupMember`]: membership of a classic group with a protocol of the caller's; the consumer is one user.
 //! * [`Admin`]: topics, configs, offsets, groups.
+//! * [`ClientSecurity`]: TLS and the login, from Kafka's keys; [`properties`] reads the files that hold them.
 //! * [`secret`]: which values of a configuration nobody may show.
 //!
 //! Inside: `connection` (one task a connection: pipelining, correlation, limits, timeouts) ← `cluster` (which
@@ -37,6 +38,7 @@ mod consumer;
 mod error;
 mod group;
 mod producer;
+pub mod properties;
 pub mod secret;
 mod types;
 

@@ -4,7 +4,7 @@ mod in_group;
 
 use std::time::Duration;
 
-use client::{Client, ClientConfig, Producer};
+use client::{Client, Producer};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -30,7 +30,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) struct Life {
     pub(crate) config: WorkerConfig,
     pub(crate) settings: WorkerSettings,
-    pub(crate) client_config: ClientConfig,
+    pub(crate) client: Client,
     pub(crate) names: Names,
     /// For requests to other workers.
     pub(crate) to_peers: reqwest::Client,
@@ -42,7 +42,7 @@ pub(crate) struct Life {
 
 impl Life {
     pub(crate) async fn run_in_group(self, stop: CancellationToken) {
-        let client = Client::new(self.client_config.clone());
+        let client = self.client.clone();
         let producer = Producer::new(&client, overrides::patient_producer());
         let own_group = OwnGroup::new(&self.config);
         let started = self.keep_trying(|| self.start(&client, &producer, &own_group));

@@ -18,6 +18,7 @@ use crate::herder::{FilesDir, Herder, MAX_LIVE_CHECKS};
 use crate::life::Life;
 use crate::membership::Names;
 use crate::plugins::Plugins;
+use crate::runtime::overrides::{policy, security};
 use crate::rest::{self, Ports};
 
 /// How a worker is started.
@@ -131,6 +132,9 @@ impl Worker {
             vec![config.config_topic.clone(), config.status_topic.clone()];
         let client_config = ClientConfig::new(&config.bootstrap).with_client_id("connect");
         client_config.validate()?;
+        let security = policy::allowed(&settings.properties)
+            .and_then(|_| security::of_worker(&settings.properties))
+            .map_err(|problem| StartError::Properties(vec![problem]))?;
         let ports = Ports::new(&config, &settings).map_err(unprotected)?;
         let to_peers = peer_client(&settings.properties).map_err(unprotected)?;
         transport::upgrade::use_certificate_of(&settings.properties).map_err(unprotected)?;
@@ -161,7 +165,7 @@ impl Worker {
             to_peers,
             config,
             settings,
-            client_config,
+            client: client::Client::with_security(client_config, security),
             phase,
             changes,
             may_run: may_run.clone(),

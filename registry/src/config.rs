@@ -1,8 +1,9 @@
 //! [`RegistryConfig`].
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::net::{Ipv4Addr, SocketAddr};
+
+use transport::{Properties, laid_over};
 
 /// Settings of one instance. Instances of one registry have the same `topic` and `group_id`.
 #[derive(Clone)]
@@ -23,8 +24,8 @@ pub struct RegistryConfig {
     pub group_id: String,
     /// The compatibility level that counts until one is set over REST. Default `BACKWARD`.
     pub compatibility: String,
-    /// The security keys of Kafka's clients, and `rest.*` for the logins of the API. Default: none, so both are open.
-    pub properties: BTreeMap<String, String>,
+    /// The security keys of Kafka's clients, with the prefix `kafkastore.` or without, and `rest.*` for the logins of the API. Default: none, so both are open.
+    pub properties: Properties,
 }
 
 impl fmt::Debug for RegistryConfig {
@@ -50,7 +51,15 @@ impl RegistryConfig {
             replication_factor: None,
             group_id: "schema-registry".to_owned(),
             compatibility: "BACKWARD".to_owned(),
-            properties: BTreeMap::new(),
+            properties: Properties::new(),
         }
+    }
+
+    /// The properties, with those of the prefix `kafkastore.` laid over them.
+    pub(crate) fn client_properties(&self) -> Properties {
+        let prefixed = self.properties.iter().filter_map(|(key, value)| {
+            Some((key.strip_prefix("kafkastore.")?.to_owned(), value.clone()))
+        });
+        laid_over(self.properties.clone(), prefixed.collect())
     }
 }

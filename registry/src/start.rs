@@ -69,9 +69,10 @@ impl Registry {
         let client_config = ClientConfig::new(&config.bootstrap).with_client_id("schema-registry");
         client_config.validate().map_err(|error| StartError::Config(error.to_string()))?;
         let wrong = |error: SettingsError| StartError::Config(error.to_string());
-        let security = ClientSecurity::from_properties(&config.properties).map_err(wrong)?;
-        let forwarder = rest::forwarder(&config.properties).map_err(wrong)?;
-        let access = Access::new(&config.properties, &config.bootstrap).map_err(wrong)?;
+        let properties = config.client_properties();
+        let security = ClientSecurity::from_properties(&properties).map_err(wrong)?;
+        let forwarder = rest::forwarder(&properties).map_err(wrong)?;
+        let access = Access::new(&properties, &config.bootstrap).map_err(wrong)?;
         let access =
             access.map(|access| Arc::new(TopicAccess { access, topic: config.topic.clone() }));
         let failed = |source| StartError::Listen { address: config.listen, source };

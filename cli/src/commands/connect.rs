@@ -75,15 +75,23 @@ pub(crate) async fn run(args: ConnectArgs) -> anyhow::Result<ExitCode> {
     let mut config = WorkerConfig {
         rest_listen: args.rest_listen,
         advertised_url: args.advertise_url,
-        properties: settings,
+        properties: transport::laid_over(defaults(&args.cluster)?, settings),
         plugins: plugins::all(),
-        ..WorkerConfig::local(&args.cluster.bootstrap, args.files.dir())
+        ..WorkerConfig::local(&args.cluster.brokers.bootstrap, args.files.dir())
     };
     connect_topics::take(&mut config).map_err(anyhow::Error::msg)?;
     if let Some(group) = args.group_id {
         config.group_id = group;
     }
     serve(Worker::start(config).await?, &stop).await
+}
+
+/// The security keys of `--command-config`. Its other keys, such as `group.id`, are meant for other clients.
+fn defaults(cluster: &ClusterArgs) -> anyhow::Result<client::Properties> {
+    let mut keys = cluster.config.properties()?;
+    let is_of_rest = |key: &str| key.starts_with("rest.") || key.starts_with("listeners.https.");
+    keys.retain(|key, _| client::ClientSecurity::is_key(key) || is_of_rest(key));
+    Ok(keys)
 }
 
 pub(super) fn log_warnings(file: &WorkerFile) {

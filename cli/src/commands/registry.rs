@@ -50,7 +50,8 @@ pub(crate) async fn run(args: RegistryArgs) -> anyhow::Result<ExitCode> {
     use ::registry::{Registry, RegistryConfig};
 
     let stop = crate::shutdown::on_signal()?;
-    let mut config = RegistryConfig::new(&args.cluster.bootstrap);
+    let mut config = RegistryConfig::new(&args.cluster.brokers.bootstrap);
+    config.properties = args.cluster.config.properties()?;
     config.listen = args.listen;
     config.advertised_url = args.advertise_url;
     config.topic = args.topic;

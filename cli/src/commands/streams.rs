@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use ::streams::program::WorkerFlags;
 use clap::Args;
 
-use super::cluster::ClusterArgs;
+use super::cluster::BrokersArgs;
 use crate::shutdown;
 use crate::up::apps;
 
@@ -26,7 +26,7 @@ pub(crate) struct StreamsArgs {
     #[arg(long, value_name = "FILE")]
     app: PathBuf,
     #[command(flatten)]
-    cluster: ClusterArgs,
+    cluster: BrokersArgs,
     #[command(flatten)]
     worker: WorkerFlags,
 }

@@ -1,7 +1,7 @@
 //! Finding the broker that coordinates a group or the transactions of a producer.
 
-use protocol::Str;
 use protocol::messages::FindCoordinatorRequest;
+use protocol::{ErrorCode, Str};
 
 use super::{Client, Retry};
 use crate::{ApiError, ClientError};
@@ -46,13 +46,19 @@ impl Client {
             FindCoordinatorRequest { key, key_type, ..Default::default() }
         };
         let response = connection.call(&request).await?;
+        let forbidden = match kind {
+            Coordinated::Group => ErrorCode::GROUP_AUTHORIZATION_FAILED,
+            Coordinated::Transactions => ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+        };
+        let named = |error: ApiError| error.naming(forbidden, id);
         let node = if version >= 4 {
             let found = response.coordinators.first();
             let found = found.ok_or(ClientError::Incomplete("the coordinator"))?;
-            ApiError::check_with(found.error_code, found.error_message.as_ref())?;
+            ApiError::check_with(found.error_code, found.error_message.as_ref()).map_err(named)?;
             found.node_id
         } else {
-            ApiError::check_with(response.error_code, response.error_message.as_ref())?;
+            ApiError::check_with(response.error_code, response.error_message.as_ref())
+                .map_err(named)?;
             response.node_id
         };
         // It may be a broker that has come back under another address.

@@ -155,7 +155,7 @@ impl Snapshot {
 
     fn take_topic(&mut self, topic: &MetadataResponseTopic, now: Instant) -> Result<(), ApiError> {
         let Some(name) = topic.name.as_ref().map(|n| Str::copy(n)) else { return Ok(()) };
-        if let Err(e) = ApiError::check(topic.error_code) {
+        if let Err(e) = ApiError::check_topic(topic.error_code, &name) {
             // Without a leader the partitions are told all the same; a topic that is gone is forgotten.
             if e.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION {
                 self.topics.remove(&name);

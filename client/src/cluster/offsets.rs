@@ -120,7 +120,7 @@ fn find(
     if ErrorCode(found.error_code) == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION {
         tracing::debug!(%partition, "unknown to its leader");
     }
-    ApiError::check(found.error_code)?;
+    ApiError::check_topic(found.error_code, &partition.topic)?;
     let (offset, timestamp_ms) = (found.offset, found.timestamp);
     Ok(OffsetWithEpoch { offset, timestamp_ms, leader_epoch: found.leader_epoch })
 }

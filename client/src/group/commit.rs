@@ -89,9 +89,16 @@ async fn commit_once(
     let max_version = if by_id { i16::MAX } else { FIRST_VERSION_BY_ID - 1 };
     let timeout = coordinator.client.config().request_timeout();
     let response = connection.call_up_to(&request, max_version, timeout).await?;
-    for partition in response.topics.iter().flat_map(|t| &t.partitions) {
-        coordinator.note(partition.error_code);
-        ApiError::check(partition.error_code)?;
+    for topic in &response.topics {
+        let of_id =
+            positions.iter().find(|p| topic.name.is_empty() && p.topic_id == topic.topic_id);
+        let name = of_id.map_or(&topic.name, |p| &p.partition.topic);
+        for partition in &topic.partitions {
+            coordinator.note(partition.error_code);
+            ApiError::check_topic(partition.error_code, name).map_err(|e| {
+                e.naming(protocol::ErrorCode::GROUP_AUTHORIZATION_FAILED, &coordinator.group)
+            })?;
+        }
     }
     Ok(())
 }

@@ -76,7 +76,7 @@ async fn fetch_once(
     let mut offsets = HashMap::new();
     let mut take = |name: &Str, partition: i32, position: (i64, i32), code: i16| {
         coordinator.note(code);
-        ApiError::check(code)?;
+        ApiError::check_topic(code, name)?;
         if position.0 >= 0 {
             offsets.insert(TopicPartition::new(Str::copy(name), partition), position);
         }

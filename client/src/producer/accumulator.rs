@@ -151,6 +151,11 @@ impl Accumulator {
         self.identity = Some(identity);
     }
 
+    /// Fails the records that wait for their first identity.
+    pub(super) fn refuse_identity(&mut self, error: &crate::ApiError) -> Vec<Finished> {
+        self.queues.iter_mut().flat_map(|queue| queue.refuse_without_identity(error)).collect()
+    }
+
     /// Takes everything that may be sent. `is_free`: whether a broker may be sent another request.
     pub(super) fn drain(
         &mut self,

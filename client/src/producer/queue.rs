@@ -192,8 +192,16 @@ impl PartitionQueue {
 
     /// Everything that is not in flight, of a transaction that will be aborted.
     pub(super) fn abandon(&mut self) -> Vec<Finished> {
+        self.refuse_waiting(ApiError::new(ErrorCode::TRANSACTION_ABORTABLE))
+    }
+
+    /// Everything, if nothing was sent yet for want of an identity, which the brokers refuse.
+    pub(super) fn refuse_without_identity(&mut self, error: &ApiError) -> Vec<Finished> {
+        if self.identity.is_none() { self.refuse_waiting(error.clone()) } else { Vec::new() }
+    }
+
+    fn refuse_waiting(&mut self, error: ApiError) -> Vec<Finished> {
         self.close_open();
-        let error = ApiError::new(ErrorCode::TRANSACTION_ABORTABLE);
         let refused = ProduceError::Refused { partition: self.partition.clone(), error };
         let waiting = std::mem::take(&mut self.waiting);
         waiting.into_iter().map(|batch| self.fail(batch, refused.clone())).collect()

@@ -14,9 +14,9 @@ use super::accumulator::Drained;
 use super::identity::{self, Identity};
 use super::queue::{Answer, Finished};
 use super::{Shared, request};
-use crate::ClientError;
 use crate::cluster::Lane;
 use crate::consumer::{ASK_AGAIN, Leave};
+use crate::{ApiError, ClientError};
 
 enum Event {
     Sent { node: i32, sent: request::Sent },
@@ -172,6 +172,12 @@ impl Sender {
                 tracing::warn!(%error, "no producer id");
                 self.asking_identity = false;
                 self.identity_failures += 1;
+                if let Some(code @ ErrorCode::CLUSTER_AUTHORIZATION_FAILED) = error.code() {
+                    let message = Some("a producer needs the right Write on a topic".to_owned());
+                    let refused =
+                        self.shared.accumulator.lock().refuse_identity(&ApiError { code, message });
+                    self.finish(refused);
+                }
             }
             Event::Sent { node, sent } => self.take_answers(node, sent),
         }

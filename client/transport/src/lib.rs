@@ -5,6 +5,7 @@
 mod client_security;
 mod error;
 pub mod http;
+mod layers;
 mod login;
 mod protocol_name;
 mod settings;
@@ -16,6 +17,7 @@ pub mod upgrade;
 
 pub use client_security::{ClientSecurity, Secured};
 pub use error::ConnectError;
+pub use layers::laid_over;
 pub use login::{LOGIN_CORRELATION_ID, LoginChannel};
 pub use protocol_name::SecurityProtocol;
 pub use settings::{Properties, SettingsError};

@@ -69,6 +69,7 @@ fn problems(
     problems.extend(Converters::make(plugins, settings, config).err().unwrap_or_default());
     problems.extend(Chain::make(plugins, config).err().unwrap_or_default());
     let worker = &settings.properties;
+    problems.extend(overrides::access_problems(worker, config));
     problems.extend(overrides::producer(worker, config).err().unwrap_or_default());
     problems.extend(overrides::consumer(worker, config).err().unwrap_or_default());
     if connector.kind() == PluginKind::Sink {

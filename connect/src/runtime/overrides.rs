@@ -5,10 +5,12 @@
 //! they may be meant for another program that reads the same file.
 
 mod keys;
+pub(crate) mod policy;
+pub(crate) mod security;
 
 use std::time::Duration;
 
-use client::{AutoOffsetReset, ConsumerConfig, ProducerConfig};
+use client::{AutoOffsetReset, ClientSecurity, ConsumerConfig, ProducerConfig};
 
 use self::keys::TRANSACTION_TIMEOUT_MS;
 pub(crate) use self::keys::{SettingError, set_consumer, set_producer};
@@ -40,6 +42,16 @@ pub fn producer(worker: &Config, connector: &Config) -> Result<ProducerConfig, V
     pass_over(worker, "producer.", |key, value| set_producer(&mut config, key, value));
     apply(connector, PRODUCER_OVERRIDE, |key, value| set_producer(&mut config, key, value))?;
     Ok(config)
+}
+
+/// The overrides of a connector that the worker does not allow, or else those of its clients' security that do not work.
+pub(crate) fn access_problems(worker: &Config, connector: &Config) -> Vec<ConfigProblem> {
+    let mut problems = policy::problems(worker, connector);
+    if problems.is_empty() {
+        let roles = security::Role::ALL.into_iter();
+        problems.extend(roles.filter_map(|role| role.security(worker, connector).err()));
+    }
+    problems
 }
 
 /// The longest record that such a producer takes.
@@ -83,6 +95,7 @@ fn apply(
 ) -> Result<(), Vec<ConfigProblem>> {
     let problems: Vec<ConfigProblem> = with_prefix(config, prefix)
         .iter()
+        .filter(|(key, _)| !ClientSecurity::is_key(key))
         .filter_map(|(key, value)| {
             let message = set(key, value.trim()).err()?.to_string();
             Some(ConfigProblem { key: format!("{prefix}{key}"), message })

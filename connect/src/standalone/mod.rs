@@ -73,7 +73,7 @@ impl Worker {
 }
 
 async fn run(life: Life, file: OffsetFile, stop: CancellationToken) {
-    let client = Client::new(life.client_config.clone());
+    let client = life.client.clone();
     let producer = Producer::new(&client, overrides::patient_producer());
     let file = Arc::new(Mutex::new(file));
     if let Some(running) = stop.run_until_cancelled(start(&life, &client, &producer, &file)).await {

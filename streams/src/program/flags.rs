@@ -1,5 +1,6 @@
 //! The flags of a worker.
 
+use super::{CommandConfig, CommandConfigError};
 use crate::query::{ListenError, QueryListener};
 use crate::{StartError, Topology, Worker, WorkerConfig};
 use std::net::SocketAddr;
@@ -22,6 +23,8 @@ pub struct WorkerFlags {
     /// Where the app's other workers reach that address [default: the address itself]
     #[arg(long, value_name = "HOST:PORT", requires = "query_listen")]
     query_advertise: Option<String>,
+    #[command(flatten)]
+    config: CommandConfig,
 }
 
 /// Why a worker cannot run with its flags.
@@ -32,6 +35,8 @@ pub enum RunError {
     Listen(ListenError),
     #[error("the Streams worker does not start: {0}")]
     Start(StartError),
+    #[error(transparent)]
+    CommandConfig(#[from] CommandConfigError),
 }
 
 impl WorkerFlags {
@@ -47,6 +52,7 @@ impl WorkerFlags {
         commit_interval_ms: u64,
         stop: impl Future<Output = ()>,
     ) -> Result<(), RunError> {
+        let (_, security) = self.config.security()?;
         let config = WorkerConfig {
             bootstrap: bootstrap.to_owned(),
             application_id: application_id.to_owned(),
@@ -62,8 +68,9 @@ impl WorkerFlags {
             }
             None => None,
         };
-        let worker =
-            Worker::start_with_listener(config, listener).await.map_err(RunError::Start)?;
+        let worker = Worker::start_with_security(config, listener, security)
+            .await
+            .map_err(RunError::Start)?;
         let (admin, queries) = (worker.admin_addr().map(display), worker.query_addr().map(display));
         tracing::info!(app = application_id, admin, queries, "the Streams worker runs");
         stop.await;

@@ -1,13 +1,15 @@
 //! The `main` of a program with a topology of its own, which a `StreamsApp` can run as its image; see `examples/custom-app`.
 
+mod command_config;
 mod flags;
 pub mod shutdown;
 
+pub use command_config::{CommandConfig, CommandConfigError};
 pub use flags::{RunError, WorkerFlags};
 
 use crate::{Reset, Topology};
 use clap::{Parser, Subcommand};
-use client::{Client, ClientConfig};
+use client::{Client, ClientConfig, ClientSecurity};
 use std::error::Error;
 use std::io::{self, Write};
 use std::process::ExitCode;
@@ -45,6 +47,8 @@ enum Command {
         /// Only list what would be done
         #[arg(long)]
         dry_run: bool,
+        #[command(flatten)]
+        config: CommandConfig,
     },
 }
 
@@ -72,13 +76,16 @@ fn run(arguments: Arguments, default_id: &str, topology: Topology) -> Result<(),
                 let stop = shutdown::on_signal()?.cancelled_owned();
                 Ok(flags.run(&bootstrap, id, Arc::new(topology), interval_ms, stop).await?)
             }
-            Command::Reset { dry_run } => reset(&bootstrap, id, &topology, dry_run).await,
+            Command::Reset { dry_run, config } => {
+                reset(&bootstrap, config.security()?.1, id, &topology, dry_run).await
+            }
         }
     })
 }
 
 async fn reset(
     bootstrap: &str,
+    security: ClientSecurity,
     application_id: &str,
     topology: &Topology,
     dry_run: bool,
@@ -86,7 +93,7 @@ async fn reset(
     let mut config = ClientConfig::new(bootstrap).with_client_id(application_id);
     config.retry_timeout_ms = RETRY_TIMEOUT_MS;
     config.validate()?;
-    let admin = Client::new(config).admin();
+    let admin = Client::with_security(config, security).admin();
     let reset = Reset::plan(&admin, application_id, &[topology]).await?;
     if !dry_run {
         reset.carry_out(&admin).await?;

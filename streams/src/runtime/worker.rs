@@ -10,7 +10,7 @@ use super::{admin_http, lag};
 use crate::query::{Answer, LocalStores, Peers, Queries, Query, QueryError, QueryListener};
 use crate::topology::{Guarantee, RegistryFormats, check_name};
 use crate::{Datum, FjallStores, StoreError};
-use client::{Admin, Client, ClientConfig};
+use client::{Admin, Client, ClientConfig, ClientSecurity};
 use parking_lot::Mutex;
 use protocol::{Str, Uuid};
 use std::io::ErrorKind;
@@ -69,6 +69,15 @@ impl Worker {
         config: WorkerConfig,
         query_listener: Option<QueryListener>,
     ) -> Result<WorkerHandle, StartError> {
+        Worker::start_with_security(config, query_listener, ClientSecurity::default()).await
+    }
+
+    /// [`Worker::start_with_listener`] for brokers with TLS or SASL.
+    pub async fn start_with_security(
+        config: WorkerConfig,
+        query_listener: Option<QueryListener>,
+        security: ClientSecurity,
+    ) -> Result<WorkerHandle, StartError> {
         let WorkerConfig { bootstrap, application_id, state_dir, topology, .. } = config;
         if check_name(&application_id).is_err() {
             return Err(StartError::ApplicationId(application_id));
@@ -95,7 +104,7 @@ impl Worker {
             let (app, board, stop) = (application_id.clone(), board.clone(), stop.clone());
             tokio::spawn(admin_http::serve(listener, app, board, stop));
         }
-        let client = Client::new(client_config);
+        let client = Client::with_security(client_config, security);
         let admin = client.admin();
         tokio::spawn(lag::watch(admin.clone(), board.clone(), stop.clone()));
         let inputs: Vec<String> =

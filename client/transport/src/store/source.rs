@@ -55,6 +55,10 @@ impl<'a> Source<'a> {
 
 /// The content of a file of keys, certificates or a token.
 pub(crate) fn read_limited(path: &str) -> io::Result<Vec<u8>> {
+    // A pipe could block for ever, and could not be read again.
+    if !std::fs::metadata(path)?.is_file() {
+        return Err(io::Error::other("it is not a regular file"));
+    }
     let mut bytes = Vec::new();
     let mut file = File::open(path)?.take(MAX_FILE_BYTES);
     file.read_to_end(&mut bytes)?;

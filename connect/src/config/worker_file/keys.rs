@@ -1,6 +1,6 @@
 //! The keys that say where the cluster is, and where a worker keeps its state. Defaults are Kafka's.
 
-use client::ClientConfig;
+use client::{ClientConfig, SecurityProtocol};
 
 use crate::config::worker::topics::{
     CONFIG_TOPIC, GROUP_ID, OFFSET_PARTITIONS, OFFSET_TOPIC, PREFIXES, REPLICATION_FACTOR,
@@ -60,12 +60,17 @@ pub(super) fn set_group(config: &mut WorkerConfig, file: &Config) -> Result<(), 
 }
 
 /// The brokers' addresses, without the names of their listeners (`PLAINTEXT://`).
-pub(super) fn bootstrap(parsed: &Parsed) -> Result<String, ConfigProblem> {
+pub(super) fn bootstrap(parsed: &Parsed, config: &Config) -> Result<String, ConfigProblem> {
+    let protocol = config.get("security.protocol").map(|name| SecurityProtocol::named(name));
+    let is_plain = matches!(protocol, None | Some(Some(SecurityProtocol::Plaintext)));
     let mut addresses = Vec::new();
     for server in parsed.list(BOOTSTRAP) {
         let (listener, address) = server.split_once("://").unwrap_or(("", server));
-        if ["SSL", "SASL"].iter().any(|word| listener.to_ascii_uppercase().contains(word)) {
-            return Err(ConfigProblem::invalid(BOOTSTRAP, super::unsupported::NO_CLIENT_SECURITY));
+        if is_plain
+            && ["SSL", "SASL"].iter().any(|word| listener.to_ascii_uppercase().contains(word))
+        {
+            let why = "it names a secured listener, and security.protocol is PLAINTEXT";
+            return Err(ConfigProblem::invalid(BOOTSTRAP, why));
         }
         addresses.push(address);
     }

@@ -18,6 +18,7 @@ use super::worker::worker_def;
 use super::{Config, ConfigProblem, Parsed, WorkerSettings};
 use crate::plugins::Plugins;
 use crate::providers::{Providers, Resolved};
+use crate::runtime::overrides::{policy, security};
 use crate::worker::WorkerConfig;
 
 /// A worker as its file describes it. Relative paths start in the current folder.
@@ -75,8 +76,9 @@ fn read(
     }
     let mut warnings = Vec::new();
     unsupported::check(mode, &def, &resolved, &mut problems, &mut warnings);
+    problems.extend(policy::allowed(&resolved).and_then(|_| security::of_worker(&resolved)).err());
     problems.extend(missing_converters(&plugins, &resolved));
-    let bootstrap = keys::bootstrap(&parsed).map_err(|problem| problems.push(problem));
+    let bootstrap = keys::bootstrap(&parsed, &resolved).map_err(|problem| problems.push(problem));
     let rest =
         listener::read(mode, &parsed, &mut warnings).map_err(|problem| problems.push(problem));
     let (Ok(bootstrap), Ok(rest), true) = (bootstrap, rest, problems.is_empty()) else {

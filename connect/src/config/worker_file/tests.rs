@@ -102,18 +102,17 @@ fn what_the_worker_does_anyway_passes() {
 #[test]
 fn security_that_the_worker_lacks_and_wrong_values_are_refused_with_their_line() {
     for line in [
-        "security.protocol=SASL_SSL",
-        "consumer.security.protocol=SSL",
+        "security.protocol=TLS",
+        "consumer.security.protocol=TLS",
         "Security.Protocol=SSL",
-        "producer.sasl.jaas.config=password=s3cret",
-        "admin.ssl.key.password=s3cret",
+        "Producer.sasl.jaas.config=password=s3cret",
         "admin.listeners.https.ssl.key.password=s3cret",
         "bootstrap.servers=SSL://a:1",
         "listeners=http://:1,https://:2",
         "admin.listeners=https://:2",
         "rest.advertised.listener=HTTPS",
         "rest.extension.classes=BasicAuthSecurityRestExtension",
-        "connector.client.config.override.policy=None",
+        "connector.client.config.override.policy=com.example.Own",
         "inter.worker.signature.algorithm=HmacSHA512",
         "producer.bootstrap.servers=other:1",
         "internal.value.converter.schemas.enable=true",

@@ -3,7 +3,7 @@
 //! A key is refused where a worker without it would be less protected than the file asks, or would read or write other data.
 //! Any other gets a warning. No message repeats a value that may be a secret.
 
-use client::{ConsumerConfig, ProducerConfig};
+use client::{ClientSecurity, ConsumerConfig, ProducerConfig};
 
 use super::Mode;
 use super::keys::{BOOTSTRAP, DEFAULT_BOOTSTRAP};
@@ -11,9 +11,10 @@ use super::listener::NO_TLS;
 use crate::config::group::group_def;
 use crate::config::worker::topics::is_topic_config;
 use crate::config::{Config, ConfigDef, ConfigProblem};
+use crate::runtime::overrides::policy::{ALLOWLIST, POLICY};
 use crate::runtime::overrides::{SettingError, set_consumer, set_producer};
 
-pub(super) const NO_CLIENT_SECURITY: &str = "this worker has neither TLS nor SASL for brokers";
+const UNKNOWN_SECURITY: &str = "this worker has no such security setting";
 const BY_KEY: &str = "this worker's producers choose a record's partition by its key";
 
 /// Prefixes of keys that converters and providers read.
@@ -68,19 +69,18 @@ fn verdict(key: &str, value: &str, bootstrap: &str) -> Verdict {
     let name = CLIENTS.iter().find_map(|client| lower.strip_prefix(client)).unwrap_or(&lower);
     let has = |word| name.split(['.', '_']).any(|part| part == word);
     match name {
-        _ if name.ends_with("security.protocol") => only(&["PLAINTEXT"], NO_CLIENT_SECURITY),
+        _ if key == lower && ClientSecurity::is_key(name) => Verdict::Holds,
+        _ if key == POLICY || key == ALLOWLIST => Verdict::Holds,
+        _ if name.ends_with("security.protocol") => only(&["PLAINTEXT"], UNKNOWN_SECURITY),
         _ if name.starts_with("listeners.https.") => only(&[""], NO_TLS),
-        _ if has("ssl") || has("sasl") || has("security") => only(&[""], NO_CLIENT_SECURITY),
+        _ if has("ssl") || has("sasl") || has("security") => only(&[""], UNKNOWN_SECURITY),
         "rest.extension.classes" => {
             only(&[""], "this worker has no REST extensions, and so no authentication")
         }
         "response.http.headers.config" => {
             only(&[""], "this worker adds no headers to its responses")
         }
-        "connector.client.config.override.policy" => only(
-            &["All"],
-            "this worker lets connectors override every setting that its clients have",
-        ),
+        POLICY => only(&["All"], "write the key in lower case, without a prefix"),
         "inter.worker.key.generation.algorithm"
         | "inter.worker.signature.algorithm"
         | "inter.worker.verification.algorithms" => {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use client::{Producer, ProducerConfig};
+use client::{Client, Producer, ProducerConfig};
 
 use super::TaskLaunch;
 use crate::api::{ConnectError, ConnectorContext};
@@ -12,7 +12,7 @@ use crate::kafka::TopicSpec;
 use crate::runtime::conversion::Classes;
 use crate::runtime::converters::Converters;
 use crate::runtime::dead_letters::DeadLetters;
-use crate::runtime::overrides;
+use crate::runtime::overrides::{self, policy, security::Role};
 use crate::runtime::reporting::Reporter;
 use crate::runtime::shared::Shared;
 use crate::runtime::supervision::Supervision;
@@ -53,6 +53,16 @@ impl Setup<'_> {
         Ok((converters, Classes::new(self.connector_config(), worker, task_class)))
     }
 
+    /// A client with the login that the worker and the connector give to this role.
+    pub(super) fn client(&self, role: Role) -> Result<Client, ConnectError> {
+        let (worker, connector) = (&self.shared.settings.properties, self.connector_config());
+        // The configuration may have been taken by a worker with another policy.
+        let refused = policy::problems(worker, connector).pop();
+        let client =
+            refused.map_or_else(|| role.client(&self.shared.client, worker, connector), Err);
+        client.map_err(|problem| ConnectError::Fatal(problem.message))
+    }
+
     /// Idempotent, acks=all: the client's defaults, which are Kafka Connect's too.
     pub(super) fn producer_config(&self) -> Result<ProducerConfig, ConnectError> {
         overrides::producer(&self.shared.settings.properties, self.connector_config())
@@ -87,8 +97,8 @@ impl Setup<'_> {
             linger_ms: 0,
             ..config
         };
-        let producer = Producer::new(&self.shared.client, config);
+        let producer = Producer::new(&self.client(Role::Producer)?, config);
         let letters = DeadLetters::new(producer, topic, self.parsed.is_true(DLQ_CONTEXT_HEADERS));
-        Ok(Some(letters.creating(&self.shared.client, spec)))
+        Ok(Some(letters.creating(&self.client(Role::Admin)?, spec)))
     }
 }

@@ -7,7 +7,7 @@ use crate::api::{ConnectError, SinkConnector};
 use crate::config::ConfigProblem;
 use crate::config::connector::TOPICS;
 use crate::runtime::conversion::SinkConversion;
-use crate::runtime::overrides;
+use crate::runtime::overrides::{self, security::Role};
 use crate::runtime::sink_task::{SinkLoop, group_id};
 use crate::runtime::subscription;
 use crate::runtime::tolerance::ErrorPolicy;
@@ -30,6 +30,7 @@ impl Setup<'_> {
         let mut consumer = overrides::consumer(&settings.properties, self.connector_config())
             .map_err(ConfigProblem::first)?;
         consumer.group_id = Some(group_id(&self.start.id.connector));
+        let client = self.client(Role::Consumer)?;
         let run = SinkLoop {
             task: sink.task(),
             connector: self.context(),
@@ -37,7 +38,7 @@ impl Setup<'_> {
             topics: self.parsed.list(TOPICS).to_vec(),
             conversion: SinkConversion { converters, errors: Arc::clone(&errors), classes },
             errors,
-            client: self.shared.client.clone(),
+            client,
             consumer,
             flush_interval: settings.offset_flush_interval,
             reporter: self.reporter,

@@ -11,7 +11,7 @@ use crate::providers::Hidden;
 use crate::runtime::conversion::SourceConversion;
 use crate::runtime::exactly_once::{Boundary, checks};
 use crate::runtime::fencing::transactional_id;
-use crate::runtime::shared::Shared;
+use crate::runtime::overrides::security::Role;
 use crate::runtime::source_task::pipeline::Pipeline;
 use crate::runtime::source_task::polling::Polling;
 use crate::runtime::tolerance::{ErrorHandler, ErrorPolicy};
@@ -20,7 +20,7 @@ use crate::runtime::{overrides, source_offsets};
 
 impl Setup<'_> {
     pub(super) async fn run_source(self, source: &dyn SourceConnector) -> Result<(), ConnectError> {
-        let Shared { client, settings, .. } = self.shared;
+        let (client, settings) = (&self.client(Role::Producer)?, &self.shared.settings);
         // The configuration may have been taken by a worker with other settings.
         source_offsets::own_topic(settings, self.connector_config())
             .map_err(|problem| ConnectError::Fatal(problem.message))?;
@@ -68,7 +68,7 @@ impl Setup<'_> {
         source: &dyn SourceConnector,
         max_record_bytes: usize,
     ) -> Result<Option<Polling>, ConnectError> {
-        let Shared { client, settings, .. } = self.shared;
+        let (client, settings) = (&self.client(Role::Admin)?, &self.shared.settings);
         let (chain, (converters, classes)) = (self.chain()?, self.converters(source.task_class())?);
         let Some(errors) = self.start.stop.run_until_cancelled(self.errors()).await.transpose()?
         else {

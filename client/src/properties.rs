@@ -1,0 +1,129 @@
+//! Java's `.properties` files, as java.util.Properties reads them: `key=value`, `key: value` or `key value`, comments with
+//! `#` or `!`, a backslash joins lines, `\uXXXX` escapes.
+
+use transport::Properties;
+
+/// What stands before a key, around its separator, and nowhere else without a meaning.
+const BLANKS: [char; 3] = [' ', '\t', '\u{c}'];
+/// How files begin that Windows' editors save as "Unicode".
+const UTF_16: [&[u8]; 2] = [&[0xff, 0xfe], &[0xfe, 0xff]];
+
+/// Why Java would refuse a file. No line is quoted: it may hold a password.
+#[derive(Debug, thiserror::Error)]
+pub enum PropertiesError {
+    #[error("it is saved as UTF-16; save it as UTF-8")]
+    Utf16,
+    #[error("in line {0}, `\\u` needs four hexadecimal digits; write `\\\\` for a backslash")]
+    Escape(usize),
+}
+
+/// A key and its value.
+#[non_exhaustive]
+pub struct Entry {
+    /// The line in which the key is, from 1.
+    pub line: usize,
+    pub key: String,
+    pub value: String,
+}
+
+impl std::fmt::Debug for Entry {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Entry").field("key", &self.key).finish_non_exhaustive()
+    }
+}
+
+/// Reads a file's content. Of a key that is there twice, the last value counts.
+///
+/// # Errors
+/// When Java would refuse the file.
+pub fn parse(content: Vec<u8>) -> Result<Properties, PropertiesError> {
+    Ok(entries(content)?.into_iter().map(|entry| (entry.key, entry.value)).collect())
+}
+
+/// As [`parse`], with the line of each key.
+pub fn entries(content: Vec<u8>) -> Result<Vec<Entry>, PropertiesError> {
+    let entry = |(line, text): (usize, String)| {
+        let (key, value) = pair(&text).ok_or(PropertiesError::Escape(line))?;
+        Ok(Entry { line, key, value })
+    };
+    logical_lines(&decode(content)?).into_iter().map(entry).collect()
+}
+
+/// Reads UTF-8, with or without a byte order mark. What is no UTF-8 is Latin-1, for which Java takes all of these files.
+pub fn decode(content: Vec<u8>) -> Result<String, PropertiesError> {
+    if UTF_16.iter().any(|mark| content.starts_with(mark)) {
+        return Err(PropertiesError::Utf16);
+    }
+    let text = String::from_utf8(content)
+        .unwrap_or_else(|error| error.into_bytes().into_iter().map(char::from).collect());
+    Ok(text.trim_start_matches('\u{feff}').to_owned())
+}
+
+/// The lines with their continuations, each with the number of its first line.
+fn logical_lines(text: &str) -> Vec<(usize, String)> {
+    let mut lines = Vec::new();
+    let mut open: Option<(usize, String)> = None;
+    for (number, line) in (1..).zip(text.replace("\r\n", "\n").split(['\n', '\r'])) {
+        let line = line.trim_start_matches(BLANKS);
+        if open.is_none() && (line.is_empty() || line.starts_with(['#', '!'])) {
+            continue;
+        }
+        let backslashes = line.chars().rev().take_while(|c| *c == '\\').count();
+        let (first, mut whole) = open.take().unwrap_or((number, String::new()));
+        if backslashes % 2 == 1 {
+            whole.push_str(&line[..line.len() - 1]);
+            open = Some((first, whole));
+        } else {
+            whole.push_str(line);
+            lines.push((first, whole));
+        }
+    }
+    lines.extend(open);
+    lines
+}
+
+fn pair(line: &str) -> Option<(String, String)> {
+    let mut escaped = false;
+    let end = line
+        .char_indices()
+        .find(|(_, c)| {
+            let ends = !escaped && (matches!(c, '=' | ':') || BLANKS.contains(c));
+            escaped = !escaped && *c == '\\';
+            ends
+        })
+        .map_or(line.len(), |(index, _)| index);
+    let rest = line[end..].trim_start_matches(BLANKS);
+    let rest = rest.strip_prefix(['=', ':']).unwrap_or(rest).trim_start_matches(BLANKS);
+    Some((unescape(&line[..end])?, unescape(rest)?))
+}
+
+/// `None` for a `\u` without its digits. Two of them may be one character, as in Java.
+fn unescape(text: &str) -> Option<String> {
+    let mut units = Vec::with_capacity(text.len());
+    let mut chars = text.chars();
+    while let Some(c) = chars.next() {
+        let plain = match c {
+            '\\' => match chars.next() {
+                Some('n') => '\n',
+                Some('t') => '\t',
+                Some('r') => '\r',
+                Some('f') => '\u{c}',
+                Some('u') => {
+                    let digits = chars.as_str().get(..4)?;
+                    let is_hex = digits.bytes().all(|digit| digit.is_ascii_hexdigit());
+                    units.push(u16::from_str_radix(digits, 16).ok().filter(|_| is_hex)?);
+                    chars = chars.as_str()[4..].chars();
+                    continue;
+                }
+                Some(other) => other,
+                None => continue,
+            },
+            plain => plain,
+        };
+        units.extend_from_slice(plain.encode_utf16(&mut [0; 2]));
+    }
+    Some(String::from_utf16_lossy(&units))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,141 @@
+//! Who a task is to the brokers: the worker's security keys, those with the prefix of its client, and the connector's overrides.
+
+use client::secret::is_secret_key;
+use client::{Client, ClientSecurity};
+use transport::laid_over;
+
+use crate::config::{Config, ConfigProblem, with_prefix};
+
+const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
+
+/// One of the clients of a task.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Role {
+    /// Writes a source's records, and dead letters.
+    Producer,
+    /// Reads a sink's records.
+    Consumer,
+    /// Creates topics.
+    Admin,
+}
+
+impl Role {
+    pub(crate) const ALL: [Role; 3] = [Role::Producer, Role::Consumer, Role::Admin];
+
+    pub(crate) fn prefix(self) -> &'static str {
+        match self {
+            Role::Producer => "producer.",
+            Role::Consumer => "consumer.",
+            Role::Admin => "admin.",
+        }
+    }
+
+    pub(super) fn override_prefix(self) -> String {
+        format!("{}override.", self.prefix())
+    }
+
+    /// The worker's own client, unless keys say that this one is another.
+    pub(crate) fn client(
+        self,
+        own: &Client,
+        worker: &Config,
+        connector: &Config,
+    ) -> Result<Client, ConfigProblem> {
+        let security = self.security(worker, connector)?;
+        Ok(security
+            .map_or_else(|| own.clone(), |it| Client::with_security(own.config().clone(), it)))
+    }
+
+    /// `None` when it is the worker's.
+    pub(crate) fn security(
+        self,
+        worker: &Config,
+        connector: &Config,
+    ) -> Result<Option<ClientSecurity>, ConfigProblem> {
+        let (prefix, overrides) =
+            (self.override_prefix(), keys(connector, &self.override_prefix()));
+        let is_overridden = !overrides.is_empty();
+        let all = self.layers(worker, overrides)?;
+        if all == keys(worker, "") {
+            return Ok(None);
+        }
+        read(&all, if is_overridden { &prefix } else { self.prefix() }).map(Some)
+    }
+
+    fn layers(self, worker: &Config, overrides: Config) -> Result<Config, ConfigProblem> {
+        if overrides.get(TOKEN_URL).is_some_and(|url| !url.trim().starts_with("http")) {
+            let key = self.override_prefix() + TOKEN_URL;
+            return Err(ConfigProblem::invalid(
+                &key,
+                "a connector can name only an http: or https: URL",
+            ));
+        }
+        let mut inherited = laid_over(keys(worker, ""), keys(worker, self.prefix()));
+        // Else a connector could have the worker's password sent in plain text, or to an address of its choice.
+        let changes = |(key, value): (&String, &String)| inherited.get(key) != Some(value);
+        if overrides.iter().filter(|(key, _)| !key.starts_with("ssl.")).any(changes) {
+            inherited.retain(|key, value| {
+                let is_token_file = key == TOKEN_URL && !value.trim().starts_with("http");
+                !(is_token_file || (key.starts_with("sasl.") && is_secret_key(key)))
+            });
+        }
+        Ok(laid_over(inherited, overrides))
+    }
+}
+
+/// The security of the worker's own client, once the keys of its tasks' clients are checked too.
+pub(crate) fn of_worker(worker: &Config) -> Result<ClientSecurity, ConfigProblem> {
+    let own = read(worker, "")?;
+    for role in Role::ALL {
+        role.security(worker, &Config::new())?;
+    }
+    Ok(own)
+}
+
+fn read(keys: &Config, prefix: &str) -> Result<ClientSecurity, ConfigProblem> {
+    ClientSecurity::from_properties(keys).map_err(|error| {
+        ConfigProblem::invalid(&format!("{prefix}{}", error.key()), error.reason())
+    })
+}
+
+fn keys(config: &Config, prefix: &str) -> Config {
+    let mut keys = with_prefix(config, prefix);
+    keys.retain(|key, _| ClientSecurity::is_key(key));
+    keys
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn config(lines: &str) -> Config {
+        client::properties::parse(lines.into()).unwrap()
+    }
+
+    const WORKER: &str = "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\n\
+        sasl.jaas.config=M required username=w password=s3cret;\nconsumer.sasl.mechanism=SCRAM-SHA-512";
+
+    #[test]
+    fn a_task_shares_the_workers_client_unless_a_key_differs() {
+        let (worker, connector) = (config(WORKER), config("admin.override.sasl.mechanism=PLAIN"));
+        let is_own = Role::ALL.map(|role| role.security(&worker, &connector).unwrap().is_some());
+        assert_eq!(is_own, [false, true, false]);
+    }
+
+    #[test]
+    fn a_connector_that_changes_the_login_brings_its_own_secret() {
+        let problem = |line: &str| {
+            let connector = config(&format!("producer.override.{line}"));
+            Role::Producer.security(&config(WORKER), &connector).err().map(|problem| problem.key)
+        };
+        let jaas = problem("security.protocol=SASL_PLAINTEXT");
+        assert_eq!(jaas.unwrap(), "producer.override.sasl.jaas.config");
+        assert!(
+            problem("sasl.oauthbearer.token.endpoint.url=file:///token")
+                .unwrap()
+                .ends_with(TOKEN_URL)
+        );
+        assert_eq!(problem("sasl.jaas.config=M required username=c password=own;"), None);
+        assert_eq!(problem("ssl.enabled.protocols=TLSv1.3"), None);
+    }
+}
