@@ -71,3 +71,25 @@ fn throttle_time_ms(answer: &dyn Any) -> i32 {
     }
     0
 }
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_pause_holds_requests_back_and_is_not_counted_against_them() {
+        let throttle = Throttle::default();
+        let answer =
+            |throttle_time_ms| messages::ProduceResponse { throttle_time_ms, ..Default::default() };
+        throttle.note(&answer(0));
+        assert!(throttle.wait().now_or_never().is_some());
+        assert_eq!(throttle.timeout(Duration::ZERO, std::future::pending::<()>()).await, None);
+        throttle.note(&answer(200_000));
+        throttle.note(&answer(1));
+        let slow = tokio::time::sleep(Duration::from_millis(20));
+        assert_eq!(throttle.timeout(Duration::ZERO, slow).await, Some(()));
+        assert!(throttle.wait().now_or_never().is_none());
+    }
+}

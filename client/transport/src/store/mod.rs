@@ -84,16 +84,14 @@ pub(crate) fn own_key(properties: &Properties) -> Result<Option<Arc<CertifiedKey
     }
     let kinds = "its key is not RSA of 2048 to 4096 bits, EC of P-256 or P-384, or Ed25519";
     let key = any_supported_type(&key).map_err(|_| source.error(kinds))?;
-    let certified = CertifiedKey::new(contents.chain, key);
-    match certified.keys_match() {
-        Ok(()) => Ok(Some(Arc::new(certified))),
-        Err(rustls::Error::InconsistentKeys(_)) => {
-            Err(source.error("the key does not belong to the first certificate"))
-        }
-        Err(error) => {
-            Err(source.error(format!("the certificate must be of X.509 version 3: {error}")))
-        }
+    let belongs = |first: &CertificateDer<'_>| {
+        let parsed = x509_parser::parse_x509_certificate(first).ok().zip(key.public_key());
+        parsed.is_some_and(|((_, first), public)| first.public_key().raw == public.as_ref())
+    };
+    if !contents.chain.first().is_some_and(belongs) {
+        return Err(source.error("the key does not belong to the first certificate"));
     }
+    Ok(Some(Arc::new(CertifiedKey::new(contents.chain, key))))
 }
 
 /// The certificates of the trust store, if there is one.

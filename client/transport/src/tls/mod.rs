@@ -9,6 +9,7 @@ mod reloading;
 mod subject;
 mod trust;
 mod verifier;
+mod version_one;
 
 pub use acceptor::{Accepted, Acceptor, HandshakeError};
 pub(crate) use connector::{client_config, connect};

@@ -5,6 +5,8 @@ use std::sync::{Arc, LazyLock};
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::{CertificateError, RootCertStore};
 
+use super::verifier::ALGORITHMS;
+use super::version_one::VersionOne;
 use crate::settings::{Properties, SettingsError};
 use crate::store;
 
@@ -47,14 +49,18 @@ impl Trust {
         self.roots.as_ref().unwrap_or_else(|| &SYSTEM)
     }
 
-    /// Whether the trust store holds this very certificate. As in Java it then needs no authority; but it must not have expired.
-    pub(super) fn holds(
+    /// Whether a certificate needs no check of its chain: the trust store holds it, as Java allows, or it is of version 1 and the store
+    /// holds its signer. It must not have expired.
+    pub(super) fn vouches_for(
         &self,
         certificate: &CertificateDer<'_>,
         now: UnixTime,
     ) -> Result<bool, CertificateError> {
         if !self.certificates.iter().any(|held| held.as_ref() == certificate.as_ref()) {
-            return Ok(false);
+            let Some(old) = VersionOne::of(certificate) else { return Ok(false) };
+            if !self.certificates.iter().any(|held| old.is_signed_by(held, &ALGORITHMS)) {
+                return Err(CertificateError::UnknownIssuer);
+            }
         }
         let parsed = x509_parser::parse_x509_certificate(certificate);
         let (_, parsed) = parsed.map_err(|_| CertificateError::BadEncoding)?;

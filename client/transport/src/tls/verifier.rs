@@ -9,13 +9,14 @@ use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_t
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::{DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
+use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
 
 use super::reloading::Reloading;
 use super::subject;
 use super::trust::Trust;
+use super::version_one::VersionOne;
 
-static ALGORITHMS: LazyLock<WebPkiSupportedAlgorithms> =
+pub(super) static ALGORITHMS: LazyLock<WebPkiSupportedAlgorithms> =
     LazyLock::new(|| default_provider().signature_verification_algorithms);
 
 /// The checks of a handshake's signature, which are the same on both sides.
@@ -27,7 +28,10 @@ macro_rules! signatures {
             certificate: &CertificateDer<'_>,
             signature: &DigitallySignedStruct,
         ) -> Result<HandshakeSignatureValid, Error> {
-            verify_tls12_signature(message, certificate, signature, &ALGORITHMS)
+            match VersionOne::of(certificate) {
+                Some(old) => old.verify_tls12(message, signature, &ALGORITHMS),
+                None => verify_tls12_signature(message, certificate, signature, &ALGORITHMS),
+            }
         }
 
         fn verify_tls13_signature(
@@ -36,7 +40,10 @@ macro_rules! signatures {
             certificate: &CertificateDer<'_>,
             signature: &DigitallySignedStruct,
         ) -> Result<HandshakeSignatureValid, Error> {
-            verify_tls13_signature(message, certificate, signature, &ALGORITHMS)
+            match VersionOne::of(certificate) {
+                Some(old) => old.verify_tls13(message, signature, &ALGORITHMS),
+                None => verify_tls13_signature(message, certificate, signature, &ALGORITHMS),
+            }
         }
 
         fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
@@ -61,17 +68,17 @@ impl ServerCertVerifier for OfServers {
         _ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let (trust, parsed) = (self.trust.get(), ParsedCertificate::try_from(certificate)?);
-        if !trust.holds(certificate, now)? {
-            let roots = trust.roots();
-            verify_server_cert_signed_by_trust_anchor(&parsed, roots, chain, now, ALGORITHMS.all)?;
+        let (trust, parsed) = (self.trust.get(), ParsedCertificate::try_from(certificate));
+        if !trust.vouches_for(certificate, now)? {
+            let (parsed, roots) = (parsed.as_ref().map_err(Error::clone)?, trust.roots());
+            verify_server_cert_signed_by_trust_anchor(parsed, roots, chain, now, ALGORITHMS.all)?;
         }
         let is_common_name = || match host {
             ServerName::DnsName(host) => subject::common_name_is(certificate, host.as_ref()),
             _ => false,
         };
         if self.checks_host && !(trust.is_configured() && is_common_name()) {
-            verify_server_name(&parsed, host)?;
+            verify_server_name(&parsed.map_err(|_| CertificateError::NotValidForName)?, host)?;
         }
         Ok(ServerCertVerified::assertion())
     }
@@ -102,7 +109,7 @@ impl ClientCertVerifier for OfClients {
         chain: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        if self.trust.holds(certificate, now)? {
+        if self.trust.vouches_for(certificate, now)? {
             return Ok(ClientCertVerified::assertion());
         }
         self.by_authority.verify_client_cert(certificate, chain, now)

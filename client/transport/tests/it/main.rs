@@ -5,4 +5,6 @@
 #[path = "../../../../broker/testing/src/certificates.rs"]
 mod certificates;
 mod handshakes;
+mod logins;
 mod pair;
+mod stores;

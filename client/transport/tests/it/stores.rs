@@ -1,0 +1,108 @@
+//! Stores that keytool and openssl have written; `tests/stores/make.sh` makes them.
+
+use transport::Properties;
+use transport::tls::Acceptor;
+
+use crate::certificates::{Authority, properties, with};
+use crate::pair::{meet, mutual, refusal, ssl};
+
+/// What Java's `X500Principal.getName()` says of the certificate in `chain.pem`.
+const ANN: &str =
+    r"User:1.2.840.113549.1.9.1=#1603614062,CN=ann,OU=\ a\=b+UID=7,O=Žluť\, Inc.,DC=com";
+
+fn path(name: &str) -> String {
+    format!("{}/tests/stores/{name}", env!("CARGO_MANIFEST_DIR"))
+}
+
+fn stores(key: &str, trust: &str) -> Properties {
+    properties(&[
+        ("ssl.keystore.location", &path(key)),
+        ("ssl.keystore.password", "store-secret"),
+        ("ssl.key.password", "key-secret"),
+        ("ssl.truststore.location", &path(trust)),
+        ("ssl.truststore.password", "store-secret"),
+    ])
+}
+
+#[tokio::test]
+async fn every_format_gives_the_key_with_its_chain() {
+    let one_line = |name| std::fs::read_to_string(path(name)).unwrap().replace('\n', " ");
+    let inline = properties(&[
+        ("ssl.keystore.key", &one_line("encrypted.pem")),
+        ("ssl.key.password", "key-secret"),
+        ("ssl.keystore.certificate.chain", &one_line("chain.pem")),
+        ("ssl.truststore.certificates", &one_line("root.pem")),
+    ]);
+    let apart = properties(&[
+        ("ssl.key.location", &path("encrypted.pem")),
+        ("ssl.key.password", "key-secret"),
+        ("ssl.certificate.location", &path("chain.pem")),
+        ("ssl.ca.location", &path("root.pem")),
+    ]);
+    let no_password = with(stores("legacy.p12", "trust.jks"), &[("ssl.truststore.password", "")]);
+    let server = mutual(stores("key.jks", "trust.jks"));
+    for keys in [inline, apart, no_password, stores("openssl.p12", "trust.p12")] {
+        assert_eq!(meet(&ssl(keys), &server).await.unwrap(), ANN);
+    }
+}
+
+#[tokio::test]
+async fn a_key_store_can_be_its_own_trust_store() {
+    let keys = stores("own.p12", "own.p12");
+    assert_eq!(meet(&ssl(keys.clone()), &mutual(keys)).await.unwrap(), "User:CN=localhost");
+}
+
+#[tokio::test]
+async fn a_certificate_of_version_1_counts_if_a_trusted_authority_has_signed_it() {
+    for version in ["TLSv1.2", "TLSv1.3"] {
+        let keys = |name| with(stores(name, "root.pem"), &[("ssl.enabled.protocols", version)]);
+        let (client, server) = (ssl(keys("version1.pem")), mutual(keys("version1.pem")));
+        assert_eq!(meet(&client, &server).await.unwrap(), "User:CN=localhost");
+        refusal(&ssl(keys("forged.pem")), &server).await;
+        refusal(&client, &mutual(keys("forged.pem"))).await;
+    }
+}
+
+#[test]
+fn an_error_names_key_file_and_cause_and_no_secret() {
+    let (chain, jks) = (path("chain.pem"), path("key.jks"));
+    let other = Authority::new("other").client("a").key_pem;
+    for (name, more, cause) in [
+        ("key.jks", ("ssl.keystore.password", "bad-secret"), "password is wrong"),
+        ("key.jks", ("ssl.key.password", "bad-secret"), "ssl.key.password is wrong"),
+        ("openssl.p12", ("ssl.keystore.password", "bad-secret"), "password is wrong"),
+        ("encrypted.pem", ("ssl.key.password", ""), "ssl.key.password is wrong"),
+        ("encrypted.pem", ("", ""), "no certificate for the key"),
+        ("version1.pem", ("ssl.certificate.location", &*chain), "does not belong"),
+        ("root.pem", ("", ""), "no private key"),
+        ("make.sh", ("", ""), "neither PEM nor"),
+        ("missing", ("", ""), "No such file"),
+    ] {
+        let error =
+            Acceptor::new(&with(stores(name, "root.pem"), &[more])).unwrap_err().to_string();
+        assert!(error.starts_with(&format!("ssl.keystore.location: {}: ", path(name))), "{error}");
+        assert!(error.contains(cause) && !error.contains("-secret"), "{error}");
+    }
+    let misplaced = Acceptor::new(&properties(&[("ssl.keystore.location", &other)])).unwrap_err();
+    assert!(!misplaced.to_string().contains("PRIVATE"), "{misplaced}");
+    let both = properties(&[("ssl.keystore.location", &jks), ("ssl.keystore.key", &other)]);
+    assert_eq!(Acceptor::new(&both).unwrap_err().reason(), "give either it or ssl.keystore.key");
+}
+
+#[test]
+fn a_store_that_is_cut_short_is_refused_whatever_else_is_damaged() {
+    let (mut random, file) = (fastrand::Rng::with_seed(1), tempfile::NamedTempFile::new().unwrap());
+    let location = file.path().to_str().unwrap();
+    let keys =
+        properties(&[("ssl.keystore.location", location), ("ssl.key.password", "key-secret")]);
+    for name in ["key.jks", "version1.pem", "openssl.p12"] {
+        let whole = std::fs::read(path(name)).unwrap();
+        for _ in 0..200 {
+            let mut bytes = whole[..random.usize(1..whole.len() - 30)].to_vec();
+            let at = random.usize(..bytes.len());
+            bytes[at] = random.u8(..);
+            std::fs::write(location, bytes).unwrap();
+            assert_eq!(Acceptor::new(&keys).unwrap_err().key(), "ssl.keystore.location");
+        }
+    }
+}
