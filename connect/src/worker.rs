@@ -18,8 +18,8 @@ use crate::herder::{FilesDir, Herder, MAX_LIVE_CHECKS};
 use crate::life::Life;
 use crate::membership::Names;
 use crate::plugins::Plugins;
-use crate::runtime::overrides::{policy, security};
 use crate::rest::{self, Ports};
+use crate::runtime::overrides::{policy, security};
 
 /// How a worker is started.
 #[derive(Clone, Debug)]

@@ -95,9 +95,8 @@ async fn commit_once(
         let name = of_id.map_or(&topic.name, |p| &p.partition.topic);
         for partition in &topic.partitions {
             coordinator.note(partition.error_code);
-            ApiError::check_topic(partition.error_code, name).map_err(|e| {
-                e.naming(protocol::ErrorCode::GROUP_AUTHORIZATION_FAILED, &coordinator.group)
-            })?;
+            ApiError::check_topic(partition.error_code, name)
+                .map_err(|e| e.naming(ErrorCode::GROUP_AUTHORIZATION_FAILED, &coordinator.group))?;
         }
     }
     Ok(())

@@ -50,7 +50,7 @@ impl CommandConfig {
         Ok((properties, security.map_err(|cause| self.error(&cause))?))
     }
 
-    fn error(&self, cause: &dyn Error) -> CommandConfigError {
+    pub(super) fn error(&self, cause: &dyn Error) -> CommandConfigError {
         let path = self.command_config.clone().unwrap_or_default();
         CommandConfigError { path, cause: cause.to_string() }
     }

@@ -52,7 +52,9 @@ impl WorkerFlags {
         commit_interval_ms: u64,
         stop: impl Future<Output = ()>,
     ) -> Result<(), RunError> {
-        let (_, security) = self.config.security()?;
+        let (properties, security) = self.config.security()?;
+        transport::upgrade::use_certificate_of(&properties)
+            .map_err(|cause| self.config.error(&cause))?;
         let config = WorkerConfig {
             bootstrap: bootstrap.to_owned(),
             application_id: application_id.to_owned(),
@@ -64,7 +66,11 @@ impl WorkerFlags {
         let listener = match self.query_listen {
             Some(addr) => {
                 let bound = QueryListener::bind(addr, self.query_advertise.as_deref()).await;
-                Some(bound.map_err(RunError::Listen)?)
+                Some(
+                    bound
+                        .and_then(|it| it.protected(&properties, bootstrap))
+                        .map_err(RunError::Listen)?,
+                )
             }
             None => None,
         };

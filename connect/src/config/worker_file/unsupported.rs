@@ -70,7 +70,7 @@ fn verdict(key: &str, value: &str, bootstrap: &str) -> Verdict {
     let has = |word| name.split(['.', '_']).any(|part| part == word);
     match name {
         _ if key == lower && ClientSecurity::is_key(name) => Verdict::Holds,
-        _ if key == POLICY || key == ALLOWLIST => Verdict::Holds,
+        _ if key == POLICY || key == ALLOWLIST || http_login::is_key(key) => Verdict::Holds,
         _ if name.ends_with("security.protocol") => only(&["PLAINTEXT"], UNKNOWN_SECURITY),
         _ if name.starts_with("listeners.https.") => only(&[""], NO_TLS),
         _ if has("ssl") || has("sasl") || has("security") => only(&[""], UNKNOWN_SECURITY),
