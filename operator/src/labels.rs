@@ -27,6 +27,11 @@ pub(crate) const RESTART: &str = "vltava.dev/restart";
 /// On a Cluster: `true` leaves the levels of features as they are after an upgrade, so that the older image can be started again.
 pub(crate) const KEEP_FEATURES: &str = "vltava.dev/keep-features";
 
+/// On a Cluster: another value renews its authority, with the same key.
+pub(crate) const RENEW_AUTHORITY: &str = "vltava.dev/renew-authority";
+/// On a Cluster: another value replaces its authority by one with another key.
+pub(crate) const REPLACE_AUTHORITY: &str = "vltava.dev/replace-authority";
+
 /// When the eviction of a broker's pod was granted, on the pod, in RFC 3339.
 pub(crate) const EVICTING: &str = "vltava.dev/evicting";
 

@@ -3,6 +3,7 @@
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
+use k8s_openapi::jiff::Timestamp;
 use prometheus_client::encoding::{EncodeLabelSet, text};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -29,6 +30,23 @@ struct EvictionLabel {
     result: &'static str,
 }
 
+#[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
+struct CertificateLabels {
+    namespace: String,
+    cluster: String,
+    certificate: &'static str,
+}
+
+impl CertificateLabels {
+    fn of(namespace: &str, cluster: &str) -> [Self; 2] {
+        ["authority", "brokers"].map(|certificate| Self {
+            namespace: namespace.to_owned(),
+            cluster: cluster.to_owned(),
+            certificate,
+        })
+    }
+}
+
 /// All metrics, and the registry that writes them.
 #[derive(Debug)]
 pub(crate) struct Metrics {
@@ -38,6 +56,7 @@ pub(crate) struct Metrics {
     status_writes: Family<KindLabel, Counter>,
     evictions: Family<EvictionLabel, Counter>,
     leading: Gauge<f64, AtomicU64>,
+    expiry: Family<CertificateLabels, Gauge>,
 }
 
 impl Metrics {
@@ -54,7 +73,13 @@ impl Metrics {
         registry.register("status_writes", "Status writes by kind", status_writes.clone());
         registry.register("evictions", "Evictions of brokers by result", evictions.clone());
         registry.register("leading", "1 while this operator leads", leading.clone());
-        Self { registry, reconciles, seconds, status_writes, evictions, leading }
+        let expiry = Family::default();
+        registry.register(
+            "certificate_expiry_timestamp_seconds",
+            "When a cluster's certificates end",
+            expiry.clone(),
+        );
+        Self { registry, expiry, reconciles, seconds, status_writes, evictions, leading }
     }
 
     /// Counts a reconcile; `result` is `ready`, `working`, `stalled`, `deleted` or `error`.
@@ -71,6 +96,27 @@ impl Metrics {
     /// Counts an eviction; `result` is `allowed` or `refused`.
     pub(crate) fn ruled_on_eviction(&self, result: &'static str) {
         self.evictions.get_or_create(&EvictionLabel { result }).inc();
+    }
+
+    /// Says when the certificates of a cluster's authority and of its brokers end.
+    pub(crate) fn certificates_end(
+        &self,
+        namespace: &str,
+        cluster: &str,
+        ends: [Option<Timestamp>; 2],
+    ) {
+        for (labels, end) in CertificateLabels::of(namespace, cluster).iter().zip(ends) {
+            if let Some(end) = end {
+                self.expiry.get_or_create(labels).set(end.as_second());
+            }
+        }
+    }
+
+    /// A cluster has no certificates any more.
+    pub(crate) fn forget_certificates(&self, namespace: &str, cluster: &str) {
+        for labels in CertificateLabels::of(namespace, cluster) {
+            self.expiry.remove(&labels);
+        }
     }
 
     /// Says whether this operator leads.

@@ -87,7 +87,7 @@ impl FakeApi {
     }
 
     /// From now on it refuses to make or change just these objects, as where a quota is used up, and to show these nodes,
-    /// NetworkPolicies and lists of schema registries.
+    /// NetworkPolicies and lists of schema registries. Of TLSRoutes it says that it does not know them.
     pub(crate) fn refuse(&self, paths: &[String]) {
         *self.refused.lock().unwrap() = paths.to_vec();
     }
@@ -149,6 +149,9 @@ async fn answer(State(api): State<FakeApi>, method: Method, uri: Uri, body: Byte
     let there = api.get(&path);
     if there.is_none() && api.terminating.load(Ordering::Relaxed) {
         return (StatusCode::FORBIDDEN, axum::Json(forbidden())).into_response();
+    }
+    if path.starts_with("/apis/gateway.networking.k8s.io/") && is_refused(&path) {
+        return (StatusCode::NOT_FOUND, axum::Json(not_found())).into_response();
     }
     if is_refused(&path) {
         return (StatusCode::FORBIDDEN, axum::Json(exceeded())).into_response();

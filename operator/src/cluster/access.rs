@@ -1,7 +1,7 @@
 //! The way to a cluster's brokers, for whoever wants to ask them something.
 
 use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::{ConfigMap, Pod};
+use k8s_openapi::api::core::v1::{ConfigMap, Pod, Secret};
 use kube::Client;
 
 use super::existing::broker_id;
@@ -10,7 +10,7 @@ use super::names;
 use super::security::Stage;
 use crate::api::{self, ApiFailure};
 use crate::kafka::KafkaClients;
-use crate::pki::authority::Authority;
+use crate::pki::authority::{Authority, secret_name};
 use crate::safety::{KnownCluster, LiveBrokers, Witnesses};
 use crate::workload::{ADMIN_PORT, KAFKA_PORT, PodState, pod_state};
 
@@ -50,15 +50,31 @@ pub(crate) async fn credentials(
     Ok((authority, is_tls(identity.as_ref())))
 }
 
-/// The authority of a cluster. One that has never been protected needs no right to Secrets, which an older role does not give.
-pub(super) async fn authority(
+async fn authority(
     client: &Client,
     (name, namespace): (&str, &str),
     identity: Option<&ConfigMap>,
 ) -> Result<Option<Authority>, ApiFailure> {
-    match Authority::load(client, namespace, name).await {
+    unless_open(Authority::load(client, namespace, name).await, identity)
+}
+
+/// The Secret of a cluster's authority, whether or not it reads.
+pub(super) async fn authority_secret(
+    client: &Client,
+    (name, namespace): (&str, &str),
+    identity: Option<&ConfigMap>,
+) -> Result<Option<Secret>, ApiFailure> {
+    unless_open(api::get(client, namespace, &secret_name(name)).await, identity)
+}
+
+/// A cluster that has never been protected needs no right to Secrets, which an older role does not give.
+fn unless_open<T>(
+    read: Result<Option<T>, ApiFailure>,
+    identity: Option<&ConfigMap>,
+) -> Result<Option<T>, ApiFailure> {
+    match read {
         Err(failure) if failure.is_refusal() && stage(identity).is_none() => Ok(None),
-        result => result,
+        read => read,
     }
 }
 

@@ -2,12 +2,12 @@
 
 use crds::cluster::resource::{Cluster, ClusterStatus};
 use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod};
+use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod, Secret, Service};
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::{Client, ResourceExt as _};
 
 use super::existing::broker_id;
-use super::{identity, names};
+use super::{access, identity, names};
 use crate::api::{self, ApiFailure};
 use crate::claim_owner;
 
@@ -17,8 +17,8 @@ const MAX_FIRST_VOTERS: i32 = 5;
 /// How long a pod may take to go after the time that it was given.
 const MAX_ENDING: SignedDuration = SignedDuration::from_mins(1);
 
-/// What is there.
-#[derive(Debug, Default)]
+/// What is there. It has no `Debug`, as it holds a key.
+#[derive(Default)]
 pub(crate) struct Live {
     pub(crate) sets: Vec<StatefulSet>,
     pub(crate) pods: Vec<Pod>,
@@ -30,6 +30,9 @@ pub(crate) struct Live {
     pub(crate) identity: Option<ConfigMap>,
     /// Ids of brokers whose volumes do not carry the operator's labels, as after a restore by hand, as far as that had to be known.
     pub(crate) unlabelled: Vec<i32>,
+    pub(crate) services: Vec<Service>,
+    /// The Secret of its certificate authority.
+    pub(crate) authority: Option<Secret>,
 }
 
 impl Live {
@@ -54,12 +57,15 @@ pub(crate) async fn dereference(object: &Cluster, client: &Client) -> Result<Liv
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
     let labels = names::labels(&name).query();
     let identity_name = names::identity(&name);
-    let (sets, pods, mut claims, identity) = tokio::try_join!(
+    let (sets, pods, mut claims, identity, services) = tokio::try_join!(
         api::list::<StatefulSet>(client, &namespace, &labels),
         api::list(client, &namespace, &labels),
         api::list::<PersistentVolumeClaim>(client, &namespace, &labels),
         api::get::<ConfigMap>(client, &namespace, &identity_name),
+        api::list(client, &namespace, &labels),
     )?;
+    let authority =
+        access::authority_secret(client, (&name, &namespace), identity.as_ref()).await?;
     for id in sets.iter().filter_map(broker_id) {
         // A claim that a person has made, as after a restore, need not carry the operator's labels yet.
         let volume = names::volume(&name, id);
@@ -81,7 +87,7 @@ pub(crate) async fn dereference(object: &Cluster, client: &Client) -> Result<Liv
         }
     }
     let status = object.status.clone().unwrap_or_default();
-    Ok(Live { sets, pods, claims, status, identity, unlabelled })
+    Ok(Live { sets, pods, claims, status, identity, unlabelled, services, authority })
 }
 
 /// A claim, unless it belongs to an object of another kind.

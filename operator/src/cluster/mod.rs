@@ -4,6 +4,7 @@
 //! A pass reads what is there ([`dereference`]), checks the spec ([`validate`]), applies what pods must find
 //! ([`build`], [`apply`]), asks [`plan`] for the one next step of a roll or of scaling and carries it out
 //! ([`perform`]), and says how things are ([`status`]). What a pass would do is foreseen in [`forecast`].
+//! Certificates, listeners and the way from one mode of protection to another are in [`security`].
 
 mod access;
 mod apply;
@@ -36,6 +37,7 @@ use kube::ResourceExt as _;
 
 use self::dereference::Live;
 use self::plan::{Action, Answers, Step};
+use self::security::Certificates;
 use self::validate::Wanted;
 use crate::api::{self, ApiFailure};
 use crate::causes::{self, Suspect};
@@ -71,6 +73,7 @@ async fn reconcile(seen: &Cluster, ctx: &Context) -> Result<Outcome<ClusterStatu
     let object = api::get::<Cluster>(&ctx.client, &namespace, &name).await?;
     let Some(object) = object.filter(|object| !api::is_deleted(object)) else {
         ctx.kafka.forget(&bootstrap(&name, &namespace));
+        ctx.metrics.forget_certificates(&namespace, &name);
         return Ok(Outcome::Gone);
     };
     let object = &object;
@@ -80,7 +83,7 @@ async fn reconcile(seen: &Cluster, ctx: &Context) -> Result<Outcome<ClusterStatu
         return Ok(Outcome::Found { verdict, status: live.status, again: Some(POLL) });
     }
     let random_id = protocol::Uuid::from_random(fastrand::u128(..)).to_string();
-    let wanted = match validate::validate(object, &live, &ctx.config.image, &random_id) {
+    let mut wanted = match validate::validate(object, &live, &ctx.config.image, &random_id) {
         Ok(wanted) => wanted,
         Err(verdict) => {
             // Its pods may start anew all the same, and their brokers wait for this.
@@ -96,29 +99,53 @@ async fn reconcile(seen: &Cluster, ctx: &Context) -> Result<Outcome<ClusterStatu
     apply::mend_sets(ctx, &wanted, &live).await;
     let identity = apply::write_identity(ctx, &wanted, &live).await?;
     live.identity = identity.or(live.identity);
-    let refused = apply::apply(ctx, &live, build::build(&wanted)).await?;
-    stuck_pods::delete(ctx, &wanted.namespace, &with_volumes(&wanted.name, &live), &live.pods)
+    let exposure = security::expose(ctx, &mut wanted, &live).await;
+    let certificates = security::keep_certificates(ctx, &wanted, &live).await?;
+    if let Some(verdict) = certificates.problem.clone().filter(|_| certificates.are_missing) {
+        return Ok(Outcome::Found { verdict, status: live.status, again: Some(POLL) });
+    }
+    let remark = certificates.problem.clone().or(exposure);
+    run_brokers(object, ctx, (&wanted, &live), &certificates, remark).await
+}
+
+/// The second half of a pass, when the certificates are there. `remark` is said in place of that the cluster is ready.
+async fn run_brokers(
+    object: &Cluster,
+    ctx: &Context,
+    (wanted, live): (&Wanted, &Live),
+    certificates: &Certificates,
+    remark: Option<Verdict>,
+) -> Result<Outcome<ClusterStatus>, ApiFailure> {
+    let refused = apply::apply(ctx, live, build::build(wanted)).await?;
+    stuck_pods::delete(ctx, &wanted.namespace, &with_volumes(&wanted.name, live), &live.pods)
         .await?;
     let parts = (live.sets.as_slice(), live.pods.as_slice(), live.identity.as_ref());
-    let cluster = (name.as_str(), namespace.as_str());
-    let authority = access::authority(&ctx.client, cluster, live.identity.as_ref()).await?;
-    let brokers = access::brokers((&ctx.http, &ctx.kafka), cluster, parts, authority.as_ref());
-    limit::lift(ctx, &wanted, &live, &brokers).await?;
-    let pass = step(object, ctx, &wanted, &live, &brokers).await?;
-    let mut status = ClusterStatus::from(status::observe(&wanted, &live));
-    status.scaling = (pass.scaling != Scaling::default()).then_some(pass.scaling);
-    let verdict = match pass.verdict {
-        Some(verdict) => verdict,
-        None => status::noting(pass.note, status::serves(ctx, &wanted, &mut status).await),
+    let (cluster, authority) =
+        ((&*wanted.name, &*wanted.namespace), certificates.authority.as_ref());
+    let brokers = access::brokers((&ctx.http, &ctx.kafka), cluster, parts, authority);
+    limit::lift(ctx, wanted, live, &brokers).await?;
+    let (change, has_advanced) = security::advance(ctx, (wanted, live), certificates).await?;
+    let pass = if has_advanced {
+        let scaling = live.status.scaling.clone().unwrap_or_default();
+        Pass { scaling, verdict: change.clone(), go_on: true, note: None }
+    } else {
+        step(object, ctx, wanted, live, &brokers).await?
     };
-    let suspect = wanted.ids().into_iter().find_map(|id| suspect(&wanted.name, &live, id));
+    let mut status = ClusterStatus::from(status::observe(wanted, live));
+    security::add_to_status(&mut status, (wanted, live), certificates);
+    status.scaling = (pass.scaling != Scaling::default()).then_some(pass.scaling);
+    let verdict = match pass.verdict.or(change).or(remark) {
+        Some(verdict) => verdict,
+        None => status::noting(pass.note, status::serves(ctx, wanted, &mut status).await),
+    };
+    let suspect = wanted.ids().into_iter().find_map(|id| suspect(&wanted.name, live, id));
     let verdict = causes::explain(ctx, &wanted.namespace, suspect, verdict).await;
     let verdict = match refused {
         Some(claim) => claim.with(verdict),
         None => verdict,
     };
     let again = match &verdict {
-        Verdict::Ready(..) => RESYNC,
+        Verdict::Ready(..) if !certificates.is_busy => RESYNC,
         _ if pass.go_on => SOON,
         _ => POLL,
     };
@@ -165,6 +192,7 @@ async fn step(
     for _ in 0..MAX_QUESTIONS + brokers_asked_about {
         let step = plan::next(&situation, &answers);
         let step = founding::beside_no_old_volume(step, wanted, live);
+        let step = wanted.security.addresses.before_spreading(step);
         if let Step::Ask(question) = step {
             let answer = brokers.ask(&question).await;
             answers.learn(question, answer);

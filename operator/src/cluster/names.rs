@@ -45,7 +45,23 @@ pub(crate) fn identity(cluster: &str) -> String {
     format!("{cluster}-identity")
 }
 
-/// ServiceAccount and PodDisruptionBudget.
+/// Secret with the brokers' certificate.
+pub(crate) fn keystore(cluster: &str) -> String {
+    format!("{cluster}-broker-tls")
+}
+
+/// ConfigMap with the certificates that clients trust.
+pub(crate) fn trusted(cluster: &str) -> String {
+    format!("{cluster}-ca")
+}
+
+/// Service of one broker on a listener of the spec, or the one that clients begin with.
+pub(crate) fn listener_service(cluster: &str, listener: &str, id: Option<i32>) -> String {
+    let end = id.map_or_else(|| "bootstrap".to_owned(), |id| id.to_string());
+    format!("{cluster}-{listener}-{end}")
+}
+
+/// ServiceAccount, PodDisruptionBudget and NetworkPolicy.
 pub(crate) fn common(cluster: &str) -> String {
     format!("{cluster}-broker")
 }
@@ -55,7 +71,12 @@ pub(crate) fn host(cluster: &str, id: i32, namespace: &str) -> String {
     format!("{}.{}.{namespace}.svc", pod(cluster, id), headless(cluster))
 }
 
-/// Address that clients begin with, from every namespace.
+/// Host that clients begin with, from every namespace.
+pub(crate) fn bootstrap_host(cluster: &str, namespace: &str) -> String {
+    format!("{}.{namespace}.svc", bootstrap_service(cluster))
+}
+
+/// Address of the internal listener. Clients of an open cluster begin with it too.
 pub(crate) fn bootstrap(cluster: &str, namespace: &str) -> String {
-    format!("{}.{namespace}.svc:{KAFKA_PORT}", bootstrap_service(cluster))
+    format!("{}:{KAFKA_PORT}", bootstrap_host(cluster, namespace))
 }

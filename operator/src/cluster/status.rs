@@ -124,6 +124,7 @@ mod tests {
             bandwidth: None,
             resources: None,
             restart: None,
+            security: Default::default(),
         }
     }
 

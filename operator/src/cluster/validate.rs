@@ -14,6 +14,7 @@ use super::existing;
 use super::identity::{self, Identity, Known, Noted, Traces};
 use super::joining;
 use super::names;
+use super::security::{self, Protection};
 use crate::api;
 use crate::labels::{KEEP_FEATURES, RESTART};
 use crate::properties;
@@ -51,6 +52,7 @@ pub(crate) struct Wanted {
     pub(crate) resources: Option<Resources>,
     /// The value of the annotation by which a person asks for a restart.
     pub(crate) restart: Option<String>,
+    pub(crate) security: Protection,
 }
 
 impl Wanted {
@@ -94,6 +96,7 @@ pub(crate) fn validate(
     let name = object.name_any();
     let noted = live.identity.as_ref().and_then(Identity::read).unwrap_or_default().noted;
     let mut ids = existing::broker_ids(&spec.brokers, live, &noted);
+    let security = security::validate(object, live, &noted, &ids)?;
     let known = identity::find(
         &name,
         &Traces {
@@ -132,6 +135,7 @@ pub(crate) fn validate(
             replicated: habits.waits(most),
             strict: habits.is_strict,
             limited: bandwidth.is_some() || noted.limited,
+            security: security.noted(),
             ..noted
         },
         storage: spec.brokers.storage.clone(),
@@ -144,6 +148,7 @@ pub(crate) fn validate(
         bandwidth,
         resources: spec.brokers.resources.clone(),
         restart: object.annotations().get(RESTART).cloned(),
+        security,
         name,
     })
 }

@@ -20,6 +20,7 @@ mod events;
 mod identity;
 mod images;
 mod schema_registry;
+mod security;
 mod storage_class;
 mod topics;
 mod turns;
@@ -173,8 +174,13 @@ async fn a_cluster_is_applied_with_its_pods_last_and_the_same_way_again() {
     let cluster: DeserializeGuard<Cluster> = guard(&api, "demo");
     assert_eq!(cluster.name_any(), "demo");
     one::<Cluster>(&cluster, &ctx).await.unwrap();
-    // The same again, but for what is made once: the identity, and a StatefulSet that is as it should be.
-    let made_once = ["configmaps/demo-identity", "statefulsets/demo-0"];
+    // The same again, but for what is made once: the identity, certificates, and a StatefulSet that is as it should be.
+    let made_once = [
+        "configmaps/demo-identity",
+        "secrets/demo-authority-key",
+        "secrets/demo-broker-tls",
+        "statefulsets/demo-0",
+    ];
     first.retain(|path| !made_once.iter().any(|once| path.ends_with(once)));
     let mut second = api.writes();
     second.retain(|path| !path.ends_with("/status"));
@@ -212,7 +218,8 @@ fn start_pods(api: &FakeApi, ids: std::ops::Range<i32>, crashing: Option<i32>) {
         spec["nodeName"] = json!("n");
         api.put(
             &format!("/api/v1/namespaces/shop/pods/demo-{id}-0"),
-            json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": format!("demo-{id}-0"), "namespace": "shop", "labels": labels},
+            json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": format!("demo-{id}-0"), "namespace": "shop", "labels": labels,
+                    "annotations": set["spec"]["template"]["metadata"]["annotations"]},
                 "spec": spec, "status": status}),
         );
     }

@@ -22,8 +22,17 @@ const MAX_CLUSTERS: usize = 256;
 const MAX_AGE: Duration = Duration::from_secs(60);
 
 /// One client for each cluster, by the address of its internal listener.
-#[derive(Debug, Default)]
-pub(crate) struct KafkaClients(Mutex<HashMap<String, Entry>>);
+#[derive(Debug)]
+pub(crate) struct KafkaClients {
+    entries: Mutex<HashMap<String, Entry>>,
+    retry_timeout_ms: u32,
+}
+
+impl Default for KafkaClients {
+    fn default() -> Self {
+        Self::retrying_for(RETRY_TIMEOUT_MS)
+    }
+}
 
 #[derive(Debug, Default)]
 struct Entry {
@@ -41,6 +50,10 @@ impl Entry {
 }
 
 impl KafkaClients {
+    pub(crate) fn retrying_for(retry_timeout_ms: u32) -> Self {
+        Self { entries: Mutex::default(), retry_timeout_ms }
+    }
+
     /// Finds out how a cluster is logged in to, unless that was done lately. Gives the address that all other methods take.
     pub(crate) async fn prepare(
         &self,
@@ -89,7 +102,7 @@ impl KafkaClients {
         let Entry { login, is_tls, client, .. } = entry(&mut entries, address);
         let connect = || {
             let config = ClientConfig {
-                retry_timeout_ms: RETRY_TIMEOUT_MS,
+                retry_timeout_ms: self.retry_timeout_ms,
                 request_timeout_ms: REQUEST_TIMEOUT_MS,
                 ..ClientConfig::new(address).with_client_id("vltava-operator")
             };
@@ -116,7 +129,7 @@ impl KafkaClients {
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<String, Entry>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -15,8 +15,8 @@ pub(crate) use set::{
     SetState, StatefulSetPlan, budget, claim, claim_of, is_on_delete, service_account, set_state,
 };
 pub(crate) use template::{
-    PodPlan, Probes, config_hash_of, config_volume, keeps_first_template, labels_volume, mount,
-    resources,
+    PodPlan, Probes, config_hash_of, config_volume, field, keeps_first_template, labels_volume,
+    mount, resources,
 };
 
 /// User and group of every container, and owner of every volume.

@@ -202,7 +202,7 @@ fn probe(path: &str, port: i32, period_s: i32, failures: i32) -> Probe {
 }
 
 /// A variable with a field of the pod.
-fn field(name: &str, path: &str) -> EnvVar {
+pub(crate) fn field(name: &str, path: &str) -> EnvVar {
     let source = EnvVarSource { field_ref: Some(field_ref(path)), ..Default::default() };
     EnvVar { name: name.to_owned(), value_from: Some(source), ..Default::default() }
 }

@@ -8,7 +8,7 @@ use k8s_openapi::api::core::v1::{
 };
 
 use super::super::validate::{Broker, Wanted};
-use super::super::{joining, names};
+use super::super::{joining, names, security};
 use super::shared::FILE;
 use crate::hash;
 use crate::labels::{BROKER_ID, CONFIG_HASH, RESTART, SPEC_HASH};
@@ -42,10 +42,10 @@ pub(super) fn stateful_set(wanted: &Wanted, broker: &Broker, properties: &str) -
     meta.labels.get_or_insert_default().extend(id_label(broker));
     let mut selector = labels.selector();
     selector.extend(id_label(broker));
-    let hash = spec_hash(properties, &broker.image.name, &resources(wanted));
+    let hash = spec_hash(wanted, broker, properties);
     let annotations = broker.image.annotation().into_iter().chain([(SPEC_HASH.to_owned(), hash)]);
     meta.annotations = Some(annotations.collect());
-    let pod = PodPlan {
+    let mut pod = PodPlan {
         labels,
         extra_labels: id_label(broker),
         annotations: wanted.restart.iter().map(|at| (RESTART.to_owned(), at.clone())).collect(),
@@ -68,6 +68,7 @@ pub(super) fn stateful_set(wanted: &Wanted, broker: &Broker, properties: &str) -
         apart: true,
         last_words: true,
     };
+    security::add_to_pod(&mut pod, wanted, broker.id);
     let plan = StatefulSetPlan {
         meta,
         selector,
@@ -108,9 +109,11 @@ fn resources(wanted: &Wanted) -> ResourceRequirements {
 
 /// Everything that a person asks for and that a running broker cannot take up. What else is in a template changes
 /// with the operator's release, and waits until the broker restarts for a reason of the person's.
-fn spec_hash(properties: &str, image: &str, resources: &ResourceRequirements) -> String {
-    let resources = serde_json::to_string(resources).unwrap_or_default();
-    hash::of([properties, image, &resources])
+fn spec_hash(wanted: &Wanted, broker: &Broker, properties: &str) -> String {
+    let resources = serde_json::to_string(&resources(wanted)).unwrap_or_default();
+    let security = security::args(wanted, broker.id);
+    let parts = [properties, &broker.image.name, &resources];
+    hash::of(parts.into_iter().chain(security.iter().map(String::as_str)))
 }
 
 /// Whether a StatefulSet is what the spec asks for.
@@ -120,13 +123,14 @@ pub(crate) fn is_current(wanted: &Wanted, broker: &Broker, set: &StatefulSet) ->
     }
     let (properties, resources) = (properties::trimmed(&wanted.config), resources(wanted));
     if let Some(hash) = set.metadata.annotations.as_ref().and_then(|a| a.get(SPEC_HASH)) {
-        return *hash == spec_hash(&properties, &broker.image.name, &resources);
+        return *hash == spec_hash(wanted, broker, &properties);
     }
     // From before there was such a hash.
     let Some(template) = set.spec.as_ref().map(|s| &s.template) else { return false };
     let annotations = template.metadata.as_ref().and_then(|m| m.annotations.as_ref());
     let container = template.spec.as_ref().and_then(|s| s.containers.first());
-    annotations.and_then(|a| a.get(CONFIG_HASH)) == Some(&hash::of([properties.as_str()]))
+    security::args(wanted, broker.id).is_empty()
+        && annotations.and_then(|a| a.get(CONFIG_HASH)) == Some(&hash::of([properties.as_str()]))
         && container.is_some_and(|c| {
             c.image.as_deref() == Some(&broker.image.name)
                 && same_resources(&resources, &c.resources.clone().unwrap_or_default())

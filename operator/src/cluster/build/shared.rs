@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use k8s_openapi::api::core::v1::{ConfigMap, Service, ServiceAccount};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 
-use super::super::names;
 use super::super::validate::Wanted;
-use crate::workload::{self, ADMIN_PORT, KAFKA_PORT};
+use super::super::{names, security};
+use crate::workload::{self, ADMIN_PORT};
 
 /// Key of the ConfigMap, and name of the file.
 pub(super) const FILE: &str = "broker.properties";
@@ -43,7 +43,9 @@ pub(super) fn budget(wanted: &Wanted) -> PodDisruptionBudget {
 pub(super) fn headless(wanted: &Wanted) -> Service {
     let labels = names::labels(&wanted.name);
     let meta = labels.meta(names::headless(&wanted.name), &wanted.namespace, wanted.owner.clone());
-    workload::headless(meta, labels.selector(), &[("kafka", KAFKA_PORT), ("admin", ADMIN_PORT)])
+    let mut ports = security::client_ports(wanted);
+    ports.push(("admin", ADMIN_PORT));
+    workload::headless(meta, labels.selector(), &ports)
 }
 
 /// The address that clients begin with: any ready broker.
@@ -54,5 +56,5 @@ pub(super) fn bootstrap(wanted: &Wanted) -> Service {
         &wanted.namespace,
         wanted.owner.clone(),
     );
-    workload::service(meta, labels.selector(), &[("kafka", KAFKA_PORT)])
+    workload::service(meta, labels.selector(), &security::client_ports(wanted))
 }

@@ -122,7 +122,7 @@ fn is_same(spec: serde_json::Value, live: &StatefulSet) -> bool {
 #[test]
 fn only_what_a_person_changes_makes_a_broker_stale() {
     use serde_json::json;
-    let mut live = sets(json!({"config": {"a": "1"}})).remove(0);
+    let mut live = sets(json!({"config": {"a": "1"}, "security": {"mode": "disabled"}})).remove(0);
     for hashed in [true, false] {
         if !hashed {
             // From a release that knew no such hash, and with other arguments.

@@ -18,6 +18,7 @@ use super::dereference::dereference;
 use super::validate::{Wanted, validate};
 use crate::api::ApiFailure;
 use crate::kafka::KafkaClients;
+use crate::pki::authority::Authority;
 
 /// Longest wait for all that the brokers are asked. The rest is said without them. The API server begins anew with an edit, and asks
 /// again, whenever the object was written meanwhile, as its status is in a roll: five times at most, within half a minute.
@@ -40,13 +41,17 @@ pub(crate) async fn foresee(
     let random_id = protocol::Uuid::from_random(fastrand::u128(..)).to_string();
     let wanted = match validate(object, &live, default_image, &random_id) {
         // Who goes changes the configuration of those that stay, in the end.
-        Ok(wanted) => Wanted { config: wanted.config_later.clone(), ..wanted },
+        Ok(wanted) => Wanted {
+            config: wanted.config_later.clone(),
+            security: wanted.security.at_goal(),
+            ..wanted
+        },
         Err(verdict) => return Ok(vec![words::stuck(verdict.message())]),
     };
     let change = change::change(&wanted, &live);
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
     let parts = (live.sets.as_slice(), live.pods.as_slice(), live.identity.as_ref());
-    let authority = access::authority(client, (&name, &namespace), live.identity.as_ref()).await?;
+    let authority = live.authority.as_ref().and_then(Authority::of_secret);
     let brokers = access::brokers((http, kafka), (&name, &namespace), parts, authority.as_ref());
     let asked = tokio::time::timeout(BROKERS_TIMEOUT, toll::ask(&change, &brokers)).await;
     let toll = asked.unwrap_or_else(|_| toll::nobody_said(BROKERS_TIMEOUT));

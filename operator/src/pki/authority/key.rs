@@ -39,3 +39,25 @@ fn value(tag: u8, contents: &[u8]) -> Option<Vec<u8>> {
     encoded.extend(contents);
     Some(encoded)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_in_sec_1_is_read_on_both_curves() {
+        for curve in [&rcgen::PKCS_ECDSA_P256_SHA256, &rcgen::PKCS_ECDSA_P384_SHA384] {
+            let key = KeyPair::generate_for(curve).unwrap();
+            let info = key.serialize_der();
+            // The ECPrivateKey is a sequence that begins with version 1, and ends where the whole does.
+            let version =
+                info.windows(4).position(|bytes| bytes == [2, 1, 1, OCTET_STRING]).unwrap();
+            let inner = k8s_openapi::ByteString(value(SEQUENCE, &info[version..]).unwrap());
+            let base64 = serde_json::to_value(inner).unwrap();
+            let label = "EC PRIVATE KEY-----";
+            let pem =
+                format!("-----BEGIN {label}\n{}\n-----END {label}\n", base64.as_str().unwrap());
+            assert_eq!(read(&pem).unwrap().public_key_raw(), key.public_key_raw());
+        }
+    }
+}

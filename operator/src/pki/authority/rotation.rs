@@ -51,6 +51,10 @@ impl Authority {
     ) -> Result<Self, IssueError> {
         let (signer, phase) = match &self.phase {
             Phase::Stable => return self.begin(requests, now),
+            // It has signed nothing yet, so it can be given up for what the spec names now.
+            Phase::Trusting(next) if requests.given.as_ref() != self.is_given.then_some(next) => {
+                return Ok(self.clone().entering(self.signer.clone(), Phase::Stable));
+            }
             Phase::Trusting(next) => {
                 (next.clone(), Phase::Issuing(self.signer.certificate_pem().to_owned()))
             }

@@ -84,7 +84,9 @@ fn a_given_authority_is_followed_and_never_renewed_by_the_operator() {
     let renewed = theirs.renewed(day(1)).unwrap();
     assert_eq!(step(&first, &given(&renewed), true, 1).trusted_pem(), renewed.certificate_pem());
     let other = Signer::generate("theirs", day(1)).unwrap();
-    assert_eq!(step(&first, &given(&other), true, 1).phase(), &Phase::Trusting(other));
+    let trusting = step(&first, &given(&other), true, 1);
+    assert_eq!(step(&trusting, &given(&other), false, 1).phase(), &Phase::Trusting(other));
+    assert_eq!(step(&trusting, &given(&theirs), false, 1), first, "a change of mind");
     assert!(matches!(step(&first, &requests(), true, 1).phase(), Phase::Trusting(_)));
 }
 

@@ -1,0 +1,147 @@
+//! Under which addresses clients find the brokers, on each listener of the spec. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use crds::Reason;
+use crds::cluster::listener::{Listener, ListenerType};
+use k8s_openapi::api::core::v1::Service;
+use kube::ResourceExt as _;
+
+use super::listeners::{ID, is_routed};
+use super::pod;
+use crate::cluster::dereference::Live;
+use crate::cluster::existing::set_ids;
+use crate::cluster::names;
+use crate::cluster::plan::{Action, Step};
+use crate::safety::Order;
+use crate::verdict::Verdict;
+
+/// The host of a broker that advertises its node: Kubernetes puts the address in when the container starts.
+pub(super) const NODE_HOST: &str = "$(HOST_IP)";
+const HTTPS_PORT: i32 = 443;
+
+/// A host and a port.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Address {
+    pub(super) host: String,
+    pub(super) port: i32,
+}
+
+impl fmt::Display for Address {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { host, port } = self;
+        if host.contains(':') { write!(f, "[{host}]:{port}") } else { write!(f, "{host}:{port}") }
+    }
+}
+
+impl Address {
+    pub(super) fn read(text: &str) -> Option<Self> {
+        let (host, port) = text.rsplit_once(':')?;
+        Some(Self { host: host.trim_matches(['[', ']']).to_owned(), port: port.parse().ok()? })
+    }
+}
+
+/// The addresses that are known.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Addresses {
+    /// The brokers that should be, and those that still are.
+    pub(super) ids: BTreeSet<i32>,
+    /// By the listener's name and the broker's id; without an id, the address that clients begin with.
+    known: BTreeMap<(String, Option<i32>), Address>,
+    /// Services that have no address yet.
+    pub(super) pending: Vec<String>,
+}
+
+impl Addresses {
+    /// Finds them by the spec and by these Services. A broker whose Service has lost its address keeps the one that it advertises.
+    pub(super) fn find(
+        listeners: &[Listener],
+        cluster: (&str, &str),
+        wanted: &[i32],
+        live: &Live,
+        services: &[Service],
+    ) -> Self {
+        let ids: BTreeSet<i32> = wanted.iter().copied().chain(set_ids(live)).collect();
+        let mut found = Self { ids: ids.clone(), ..Self::default() };
+        for listener in listeners {
+            for id in ids.iter().copied().map(Some).chain([None]) {
+                let name = names::listener_service(cluster.0, &listener.name, id);
+                let service = services.iter().find(|service| service.name_any() == name);
+                let address = address(listener, id, cluster, service).or_else(|| {
+                    found.pending.push(name);
+                    let set = live.set(&names::broker(cluster.0, id?))?;
+                    pod::advertised_by(set, &listener.name)
+                });
+                found.known.extend(address.map(|address| ((listener.name.clone(), id), address)));
+            }
+        }
+        found
+    }
+
+    pub(super) fn get(&self, listener: &Listener, id: Option<i32>) -> Option<&Address> {
+        self.known.get(&(listener.name.clone(), id))
+    }
+
+    /// Puts a wait in place of the step that moves partitions on to new brokers while clients could not reach those.
+    pub(crate) fn before_spreading(&self, step: Step) -> Step {
+        match (&step, self.waiting()) {
+            (Step::Do(Action::Order(Order::Spread), _), Some(text)) => {
+                Step::Wait(Verdict::working(Reason::ScalingUp, text))
+            }
+            _ => step,
+        }
+    }
+
+    /// What is waited for, if a Service has no address yet.
+    pub(crate) fn waiting(&self) -> Option<String> {
+        let (first, more) = self.pending.split_first()?;
+        let more =
+            if more.is_empty() { String::new() } else { format!(" and {} more", more.len()) };
+        Some(format!("waiting for an address of Service {first}{more}"))
+    }
+}
+
+/// The address of one broker, or the one that clients begin with.
+fn address(
+    listener: &Listener,
+    id: Option<i32>,
+    (cluster, namespace): (&str, &str),
+    service: Option<&Service>,
+) -> Option<Address> {
+    let (host, port) = overrides(listener, id);
+    let host = host.or_else(|| match (listener.type_, id) {
+        (ListenerType::Internal, Some(id)) => Some(names::host(cluster, id, namespace)),
+        (ListenerType::Internal, None) => Some(names::bootstrap_host(cluster, namespace)),
+        (ListenerType::NodePort, _) => Some(NODE_HOST.to_owned()),
+        (ListenerType::PortForward, _) => Some("localhost".to_owned()),
+        _ => {
+            let balancer = service?.status.as_ref()?.load_balancer.as_ref()?;
+            let first = balancer.ingress.as_ref()?.first()?;
+            first.hostname.clone().or_else(|| first.ip.clone())
+        }
+    })?;
+    let port = port.or_else(|| match listener.type_ {
+        ListenerType::NodePort => service?.spec.as_ref()?.ports.as_ref()?.first()?.node_port,
+        _ if is_routed(listener) => Some(listener.advertised_port.unwrap_or(HTTPS_PORT)),
+        _ => Some(listener.port),
+    })?;
+    Some(Address { host, port })
+}
+
+/// What the spec says of host and port.
+fn overrides(listener: &Listener, id: Option<i32>) -> (Option<String>, Option<i32>) {
+    let Some(id) = id else {
+        let bootstrap = listener.bootstrap.clone().unwrap_or_default();
+        return (bootstrap.host, bootstrap.port);
+    };
+    let own = listener.brokers.iter().find(|broker| broker.id == id).cloned().unwrap_or_default();
+    let host = listener.advertised_host.as_ref().map(|host| host.replace(ID, &id.to_string()));
+    let port = match listener.type_ {
+        ListenerType::PortForward => {
+            Some(listener.advertised_port.unwrap_or(listener.port).saturating_add(id))
+        }
+        _ => listener.advertised_port,
+    };
+    (own.host.or(host), own.port.or(port))
+}

@@ -1,0 +1,71 @@
+//! The one certificate that all brokers of a cluster have: its names, and when it is issued anew. No I/O.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use k8s_openapi::jiff::Timestamp;
+
+use super::BROKER_NAME;
+use super::addresses::NODE_HOST;
+use crate::cluster::dereference::Live;
+use crate::cluster::names;
+use crate::cluster::validate::Wanted;
+use crate::pki::authority::{Authority, Facts, IssueError, Issued, Subject};
+
+/// Most names that a certificate keeps beside those that it needs.
+const MAX_FORMER_NAMES: usize = 64;
+
+/// The certificate from before if it may stay, or else a new one. Where only a name is added the former names stay: brokers advertise
+/// them until their turn comes, and pods come back to their nodes.
+pub(super) fn keep(
+    wanted: &Wanted,
+    live: &Live,
+    authority: &Authority,
+    before: Option<Issued>,
+    now: Timestamp,
+) -> Result<Issued, IssueError> {
+    let mut needed = server_names(wanted, live);
+    if let Some(before) = before
+        && let Some(Facts { server_names: had, .. }) = Facts::read(&before.certificate_pem)
+        && authority.is_current(&before.certificate_pem, &subject(had.clone()), now)
+    {
+        if had.is_superset(&needed) {
+            return Ok(before);
+        }
+        let former: Vec<_> = had.difference(&needed).take(MAX_FORMER_NAMES).cloned().collect();
+        needed.extend(former);
+    }
+    authority.issue(&subject(needed), now)
+}
+
+fn subject(names: BTreeSet<String>) -> Subject {
+    Subject { common_name: BROKER_NAME.to_owned(), server_names: names.into_iter().collect() }
+}
+
+fn server_names(wanted: &Wanted, live: &Live) -> BTreeSet<String> {
+    let (security, namespace) = (&wanted.security, &wanted.namespace);
+    let mut all = vec!["localhost".to_owned(), "127.0.0.1".to_owned()];
+    let bootstrap = names::bootstrap_service(&wanted.name);
+    for ending in [".svc", ".svc.cluster.local"] {
+        all.push(format!("*.{}.{namespace}{ending}", names::headless(&wanted.name)));
+        all.push(format!("{bootstrap}.{namespace}{ending}"));
+    }
+    all.extend([format!("{bootstrap}.{namespace}"), bootstrap]);
+    let ids = || security.addresses.ids.iter().copied().map(Some).chain([None]);
+    for listener in security.listeners.iter().filter(|l| l.certificate_secret.is_none()) {
+        for address in ids().filter_map(|id| security.addresses.get(listener, id)) {
+            match address.host.as_str() {
+                NODE_HOST => all.extend(node_addresses(live)),
+                host => all.push(host.to_owned()),
+            }
+        }
+    }
+    // As a certificate spells them.
+    let spelled = |name: String| name.parse::<IpAddr>().map_or(name, |address| address.to_string());
+    all.into_iter().map(spelled).collect()
+}
+
+/// The addresses of the nodes on which brokers are.
+pub(super) fn node_addresses(live: &Live) -> BTreeSet<String> {
+    live.pods.iter().filter_map(|pod| pod.status.as_ref()?.host_ip.clone()).collect()
+}

@@ -1,0 +1,110 @@
+//! Applies the NetworkPolicy and the objects of listeners, and deletes those that are not wanted any more. What fails here is reported
+//! and keeps no broker from being repaired.
+
+use crds::Reason;
+use crds::cluster::resource::Cluster;
+use k8s_openapi::api::core::v1::Service;
+use k8s_openapi::api::networking::v1::NetworkPolicy;
+use kube::ResourceExt as _;
+use kube::api::{Api, ApiResource, DynamicObject, Patch, PatchParams};
+use serde_json::Value;
+
+use super::services::{self, LISTENER_TYPE};
+use super::{Addresses, Stage, policy, routes};
+use crate::api::{self, ApiFailure};
+use crate::cluster::dereference::Live;
+use crate::cluster::names::{self, OWNER_KEY};
+use crate::cluster::validate::Wanted;
+use crate::context::Context;
+use crate::drive::Reconciled as _;
+use crate::verdict::Verdict;
+
+/// Gives `wanted` the addresses that the Services have now. Says what failed first, or what is waited for.
+pub(crate) async fn expose(ctx: &Context, wanted: &mut Wanted, live: &Live) -> Option<Verdict> {
+    if !wanted.security.is_concerned {
+        return None;
+    }
+    let mut services = Vec::new();
+    let policy = keep_policy(ctx, wanted).await.map_err(|failure| failure.verdict());
+    let applied = keep_services(ctx, wanted, live, &mut services).await;
+    services.extend(live.services.iter().cloned());
+    let (listeners, cluster) = (&wanted.security.listeners, (&*wanted.name, &*wanted.namespace));
+    wanted.security.addresses = Addresses::find(listeners, cluster, &wanted.ids(), live, &services);
+    let waiting = wanted.security.addresses.waiting();
+    let waiting = waiting.map(|text| Verdict::working(Reason::EndpointNotReady, text));
+    policy.and(applied).err().or(waiting)
+}
+
+async fn keep_policy(ctx: &Context, wanted: &Wanted) -> Result<(), ApiFailure> {
+    if wanted.security.stage != Stage::OPEN {
+        let policy = policy::policy(wanted, &ctx.config.own_namespace);
+        return api::apply(&ctx.client, Cluster::MANAGER, &policy).await.map(drop);
+    }
+    let name = names::common(&wanted.name);
+    match api::get::<NetworkPolicy>(&ctx.client, &wanted.namespace, &name).await? {
+        Some(policy) if policy.labels().contains_key(OWNER_KEY) => {
+            api::delete(&ctx.client, &policy).await
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Puts each Service into `applied` as the API server has it then.
+async fn keep_services(
+    ctx: &Context,
+    wanted: &Wanted,
+    live: &Live,
+    applied: &mut Vec<Service>,
+) -> Result<(), Verdict> {
+    let exposed = services::exposed(wanted);
+    let all: Vec<_> = exposed.iter().map(|(l, id)| services::service(wanted, l, *id)).collect();
+    let key = |s: &Service| Some((s.name_any(), s.labels().get(LISTENER_TYPE)?.clone()));
+    let is_stale = |old: &&Service| key(old).is_some() && !all.iter().any(|s| key(s) == key(old));
+    for old in live.services.iter().filter(is_stale) {
+        api::delete(&ctx.client, old).await.map_err(|failure| failure.verdict())?;
+    }
+    let mut result = Ok(());
+    for (service, place) in all.iter().zip(exposed) {
+        let outcome = match api::apply(&ctx.client, Cluster::MANAGER, service).await {
+            Ok(service) => {
+                let versions = routes::route(wanted, place, &service);
+                let routed = apply_route(ctx, &service, versions).await;
+                applied.push(service);
+                routed
+            }
+            Err(failure) if failure.is_answer() => Err(failure.verdict()),
+            // Each of the others would be waited for as long.
+            Err(failure) => return Err(failure.verdict()),
+        };
+        result = result.and(outcome);
+    }
+    result
+}
+
+/// Applies the first version that the API server knows.
+async fn apply_route(
+    ctx: &Context,
+    service: &Service,
+    versions: Vec<(ApiResource, Value)>,
+) -> Result<(), Verdict> {
+    let (name, namespace) = (service.name_any(), service.namespace().unwrap_or_default());
+    let params = PatchParams::apply(Cluster::MANAGER).force();
+    let mut result = Ok(());
+    for (kind, object) in versions {
+        let all = Api::<DynamicObject>::namespaced_with(ctx.client.clone(), &namespace, &kind);
+        match all.patch(&name, &params, &Patch::Apply(&object)).await {
+            Ok(_) => return Ok(()),
+            Err(kube::Error::Api(status)) if status.code == 404 => {
+                let text = format!(
+                    "Kubernetes does not know {} of {}: install the Gateway API with that kind, or give the listener another type",
+                    kind.kind, kind.group
+                );
+                result = Err(Verdict::stalled(Reason::Unsupported, text));
+            }
+            Err(error) => {
+                return Err(ApiFailure::new(format!("apply {} {name}", kind.kind), error).verdict());
+            }
+        }
+    }
+    result
+}

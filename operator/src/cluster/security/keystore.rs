@@ -1,0 +1,156 @@
+//! The Secret that brokers mount: their certificate, whom they trust, and the certificates of listeners. Brokers read its files again
+//! when they change, so nothing here restarts one.
+
+use crds::Reason;
+use crds::cluster::resource::Cluster;
+use k8s_openapi::ByteString;
+use k8s_openapi::api::core::v1::Secret;
+use k8s_openapi::jiff::Timestamp;
+use kube::ResourceExt as _;
+
+use super::broker_certificate;
+use super::certificates::{Certificates, unusable};
+use crate::api::{self, ApiFailure};
+use crate::cluster::dereference::Live;
+use crate::cluster::names::{self, OWNER_KEY};
+use crate::cluster::validate::Wanted;
+use crate::context::Context;
+use crate::drive::Reconciled as _;
+use crate::hash;
+use crate::labels::Map;
+use crate::pki::authority::{
+    Authority, CERTIFICATE_KEY, Facts, Issued, PRIVATE_KEY, TRUSTED_KEY, holder_labels, secret_text,
+};
+use crate::verdict::Verdict;
+
+/// Where brokers have it.
+pub(super) const TLS_DIR: &str = "/etc/vltava-tls";
+/// Key and certificate in one file, as Kafka's `ssl.keystore.location` takes them.
+pub(super) const KEYSTORE: &str = "keystore.pem";
+/// What the command line in a broker's pod logs in with.
+pub(super) const COMMAND_CONFIG: &str = "client.properties";
+/// On a broker's pod: a hash of the Secret without its keys. The kubelet refreshes the volumes of a pod that changes, instead of within a minute or two.
+const CERTIFICATES: &str = "vltava.dev/certificates";
+
+/// The file with the key and the certificate of one listener.
+pub(super) fn listener_file(listener: &str) -> String {
+    format!("listener-{listener}.pem")
+}
+
+pub(super) async fn read(ctx: &Context, wanted: &Wanted) -> Result<Option<Secret>, ApiFailure> {
+    api::get(&ctx.client, &wanted.namespace, &names::keystore(&wanted.name)).await
+}
+
+pub(super) async fn delete(ctx: &Context, wanted: &Wanted) -> Result<(), ApiFailure> {
+    match read(ctx, wanted).await?.filter(|secret| secret.labels().contains_key(OWNER_KEY)) {
+        Some(secret) => api::delete(&ctx.client, &secret).await,
+        None => Ok(()),
+    }
+}
+
+/// The certificate and the key of a person's Secret, or what is wrong with it.
+pub(super) async fn pair(
+    ctx: &Context,
+    namespace: &str,
+    name: &str,
+) -> Result<Result<Issued, String>, ApiFailure> {
+    let secret = api::get::<Secret>(&ctx.client, namespace, name).await?;
+    let missing =
+        || format!("there is no Secret {name} with a certificate in tls.crt and a key in tls.key");
+    Ok(secret.as_ref().and_then(pair_of).ok_or_else(missing))
+}
+
+fn pair_of(secret: &Secret) -> Option<Issued> {
+    let certificate =
+        secret_text(secret, CERTIFICATE_KEY).filter(|pem| Facts::read(pem).is_some())?;
+    let key = secret_text(secret, PRIVATE_KEY).filter(|pem| pem.contains("PRIVATE KEY"))?;
+    Some(Issued { certificate_pem: certificate.to_owned(), key_pem: key.to_owned() })
+}
+
+pub(super) async fn keep(
+    ctx: &Context,
+    (wanted, live): (&Wanted, &Live),
+    authority: &Authority,
+    old: Option<&Secret>,
+    kept: &mut Certificates,
+) -> Result<(), ApiFailure> {
+    let before = old.and_then(pair_of);
+    let own = match broker_certificate::keep(wanted, live, authority, before, Timestamp::now()) {
+        Ok(own) => own,
+        Err(error) => {
+            (kept.problem, kept.are_missing) = (Some(unusable(&error)), old.is_none());
+            return Ok(());
+        }
+    };
+    kept.brokers_not_after = Facts::read(&own.certificate_pem).map(|facts| facts.not_after);
+    let mut files = listener_files(ctx, (wanted, live), old, &own, kept).await?;
+    files.extend([
+        (TRUSTED_KEY.to_owned(), authority.trusted_pem().to_owned()),
+        (KEYSTORE.to_owned(), in_one_file(&own)),
+        (COMMAND_CONFIG.to_owned(), command_config(wanted)),
+        (CERTIFICATE_KEY.to_owned(), own.certificate_pem),
+        (PRIVATE_KEY.to_owned(), own.key_pem),
+    ]);
+    let hash = hash::of(files.values().filter_map(|text| text.rsplit("PRIVATE KEY").next()));
+    let secret = secret(wanted, files);
+    if old.is_none_or(|old| old.data != secret.data) {
+        // The pods are annotated in the next pass, when their kubelets have heard of it.
+        kept.is_busy = true;
+        return api::apply(&ctx.client, Cluster::MANAGER, &secret).await.map(drop);
+    }
+    for pod in live.pods.iter().filter(|pod| pod.annotations().get(CERTIFICATES) != Some(&hash)) {
+        api::annotate(&ctx.client, pod, CERTIFICATES, &hash).await?;
+    }
+    Ok(())
+}
+
+/// The files of listeners with certificates of their own. Each stays for as long as a broker may start with it; for one that cannot be
+/// read, the one before is used, or the brokers' own.
+async fn listener_files(
+    ctx: &Context,
+    (wanted, live): (&Wanted, &Live),
+    old: Option<&Secret>,
+    own: &Issued,
+    kept: &mut Certificates,
+) -> Result<Map, ApiFailure> {
+    let templates = live.sets.iter().filter_map(|set| set.spec.as_ref()?.template.spec.as_ref());
+    let args = templates.flat_map(|pod| &pod.containers).flat_map(|c| c.args.iter().flatten());
+    let used = args.filter_map(|arg| Some(arg.rsplit_once(&format!("={TLS_DIR}/"))?.1));
+    let copy = |file: &str| Some((file.to_owned(), secret_text(old?, file)?.to_owned()));
+    let mut files: Map = used.filter_map(copy).collect();
+    for listener in &wanted.security.listeners {
+        let Some(name) = &listener.certificate_secret else { continue };
+        let file = listener_file(&listener.name);
+        match pair(ctx, &wanted.namespace, name).await? {
+            Ok(pair) => drop(files.insert(file, in_one_file(&pair))),
+            Err(why) => {
+                let text = format!("certificateSecret of listener {}: {why}", listener.name);
+                kept.problem.get_or_insert(Verdict::stalled(Reason::InvalidSpec, text));
+                files.entry(file).or_insert_with(|| in_one_file(own));
+            }
+        }
+    }
+    Ok(files)
+}
+
+fn in_one_file(pair: &Issued) -> String {
+    format!("{}\n{}", pair.key_pem.trim_end(), pair.certificate_pem)
+}
+
+fn command_config(wanted: &Wanted) -> String {
+    if !wanted.security.stage.is_tls() {
+        return "security.protocol=PLAINTEXT\n".to_owned();
+    }
+    format!(
+        "security.protocol=SSL\nssl.keystore.type=PEM\nssl.keystore.location={TLS_DIR}/{KEYSTORE}\n\
+         ssl.truststore.type=PEM\nssl.truststore.location={TLS_DIR}/{TRUSTED_KEY}\n"
+    )
+}
+
+fn secret(wanted: &Wanted, files: Map) -> Secret {
+    let (labels, name) = (names::labels(&wanted.name), names::keystore(&wanted.name));
+    let mut metadata = labels.meta(name, &wanted.namespace, wanted.owner.clone());
+    metadata.labels.get_or_insert_default().extend(holder_labels(&wanted.namespace, &wanted.name));
+    let data = files.into_iter().map(|(file, text)| (file, ByteString(text.into_bytes())));
+    Secret { metadata, data: Some(data.collect()), ..Default::default() }
+}

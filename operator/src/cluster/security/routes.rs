@@ -1,0 +1,67 @@
+//! The TLSRoute or Ingress that leads a host name to the Service of a listener. Pure.
+
+use crds::cluster::listener::{Listener, ListenerType};
+use k8s_openapi::api::core::v1::Service;
+use kube::api::{ApiResource, GroupVersionKind};
+use kube::{Resource as _, ResourceExt as _};
+use serde_json::{Value, json};
+
+use super::services;
+use crate::cluster::names;
+use crate::cluster::validate::Wanted;
+
+const GATEWAY_GROUP: &str = "gateway.networking.k8s.io";
+/// The versions of TLSRoute, the newest first. What is used of it is the same in all.
+const ROUTE_VERSIONS: [&str; 3] = ["v1", "v1alpha3", "v1alpha2"];
+/// What makes ingress-nginx and the two controllers for HAProxy pass TLS through.
+const PASSTHROUGH: [&str; 3] = [
+    "nginx.ingress.kubernetes.io/ssl-passthrough",
+    "haproxy.org/ssl-passthrough",
+    "haproxy-ingress.github.io/ssl-passthrough",
+];
+
+/// The object, once for each version that the API server may know; nothing for other types of listeners. It belongs to the Service, so
+/// that Kubernetes deletes it with that.
+pub(super) fn route(
+    wanted: &Wanted,
+    (listener, id): (&Listener, Option<i32>),
+    service: &Service,
+) -> Vec<(ApiResource, Value)> {
+    let Some(address) = wanted.security.addresses.get(listener, id) else { return Vec::new() };
+    let (name, host, port) = (service.name_any(), &address.host, listener.port);
+    let labels = names::labels(&wanted.name);
+    let mut meta = labels.meta(name.clone(), &wanted.namespace, service.owner_ref(&()));
+    let (mut annotations, _) = services::details(listener, id);
+    let (kinds, spec) = match listener.type_ {
+        ListenerType::TlsRoute => {
+            let kind = |version| resource(GATEWAY_GROUP, version, "TLSRoute", "tlsroutes");
+            let rule = json!({"backendRefs": [{"name": name, "port": port}]});
+            let spec =
+                json!({"parentRefs": [listener.gateway], "hostnames": [host], "rules": [rule]});
+            (ROUTE_VERSIONS.map(kind).to_vec(), spec)
+        }
+        ListenerType::Ingress => {
+            for key in PASSTHROUGH {
+                annotations.entry(key.to_owned()).or_insert_with(|| "true".to_owned());
+            }
+            let backend = json!({"service": {"name": name, "port": {"number": port}}});
+            let paths = json!([{"path": "/", "pathType": "Prefix", "backend": backend}]);
+            let mut spec = json!({"tls": [{"hosts": [host]}], "rules": [{"host": host, "http": {"paths": paths}}]});
+            if let Some(class) = &listener.ingress_class_name {
+                spec["ingressClassName"] = json!(class);
+            }
+            (vec![resource("networking.k8s.io", "v1", "Ingress", "ingresses")], spec)
+        }
+        _ => return Vec::new(),
+    };
+    meta.annotations = Some(annotations).filter(|all| !all.is_empty());
+    let object = |kind: ApiResource| {
+        let object = json!({"apiVersion": kind.api_version, "kind": kind.kind, "metadata": meta, "spec": spec});
+        (kind, object)
+    };
+    kinds.into_iter().map(object).collect()
+}
+
+fn resource(group: &str, version: &str, kind: &str, plural: &str) -> ApiResource {
+    ApiResource::from_gvk_with_plural(&GroupVersionKind::gvk(group, version, kind), plural)
+}

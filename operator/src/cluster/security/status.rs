@@ -1,0 +1,104 @@
+//! What the status says of a cluster's security. Pure.
+
+use crds::cluster::listener::{Listener, ListenerType};
+use crds::cluster::resource::ClusterStatus;
+use crds::cluster::security::{
+    AuthorityStatus, ListenerAuthentication, ListenerStatus, SecurityMode, SecurityStatus,
+};
+
+use super::addresses::{Address, NODE_HOST};
+use super::broker_certificate::node_addresses;
+use super::certificates::Certificates;
+use super::{MTLS_PORT, SCRAM_PORT, pod};
+use crate::cluster::dereference::Live;
+use crate::cluster::names;
+use crate::cluster::validate::Wanted;
+
+/// Most nodes in a bootstrap address.
+const MAX_NODES: usize = 3;
+
+pub(crate) fn add_to_status(
+    status: &mut ClusterStatus,
+    (wanted, live): (&Wanted, &Live),
+    certificates: &Certificates,
+) {
+    let mode = wanted.security.shown_mode();
+    if mode == SecurityMode::Disabled {
+        return;
+    }
+    let host = names::bootstrap_host(&wanted.name, &wanted.namespace);
+    if mode == SecurityMode::Required {
+        status.bootstrap = Some(format!("{host}:{SCRAM_PORT}"));
+    }
+    let own = [
+        ("scram", ListenerAuthentication::Scram, SCRAM_PORT),
+        ("mtls", ListenerAuthentication::Tls, MTLS_PORT),
+    ];
+    let own = own.into_iter().map(|(name, authentication, port)| ListenerStatus {
+        name: name.to_owned(),
+        authentication,
+        bootstrap: format!("{host}:{port}"),
+        commands: Vec::new(),
+    });
+    let further = wanted.security.listeners.iter().filter_map(|l| listener(wanted, live, l));
+    let (listeners, authority) = (own.chain(further).collect(), authority(wanted, certificates));
+    status.security = Some(SecurityStatus { mode, listeners, authority });
+}
+
+/// A listener that all brokers serve. One that was shown stays so while a new broker waits for its address.
+fn listener(wanted: &Wanted, live: &Live, listener: &Listener) -> Option<ListenerStatus> {
+    let mut shown = live.status.security.iter().flat_map(|security| &security.listeners);
+    let before = shown.find(|shown| shown.name == listener.name);
+    let is_served = |set| pod::advertised_by(set, &listener.name).is_some();
+    if live.sets.is_empty() || !live.sets.iter().all(is_served) {
+        return before.cloned();
+    }
+    let addresses = &wanted.security.addresses;
+    let mut commands = Vec::new();
+    let first: Vec<Address> = match addresses.get(listener, None) {
+        _ if listener.type_ == ListenerType::PortForward => {
+            let own = |id: &i32| Some((*id, addresses.get(listener, Some(*id))?.clone()));
+            let all: Vec<_> = addresses.ids.iter().filter_map(own).collect();
+            commands.extend(all.iter().map(|(id, address)| {
+                let (namespace, pod) = (&wanted.namespace, names::pod(&wanted.name, *id));
+                format!(
+                    "kubectl -n {namespace} port-forward pod/{pod} {}:{}",
+                    address.port, listener.port
+                )
+            }));
+            all.into_iter().map(|(_, address)| address).take(MAX_NODES).collect()
+        }
+        Some(Address { host, port }) if host == NODE_HOST => {
+            let nodes = node_addresses(live).into_iter().take(MAX_NODES);
+            nodes.map(|host| Address { host, port: *port }).collect()
+        }
+        address => address.cloned().into_iter().collect(),
+    };
+    // A node port answers on every node, so what clients were given stays right while a pod has none.
+    let is_placed = live.pods.iter().filter_map(|p| p.status.as_ref()?.host_ip.as_ref()).count()
+        == live.sets.len();
+    let is_moving = listener.type_ == ListenerType::NodePort && !is_placed;
+    if first.is_empty() || is_moving {
+        return before.cloned();
+    }
+    Some(ListenerStatus {
+        name: listener.name.clone(),
+        authentication: listener.authentication,
+        bootstrap: first.iter().map(Address::to_string).collect::<Vec<_>>().join(","),
+        commands,
+    })
+}
+
+fn authority(wanted: &Wanted, certificates: &Certificates) -> Option<AuthorityStatus> {
+    let authority = certificates.authority.as_ref()?;
+    let facts = authority.signer().facts();
+    let mut status = AuthorityStatus::default();
+    status.config_map = names::trusted(&wanted.name);
+    status.name.clone_from(&facts.common_name);
+    status.not_after = facts.not_after.to_string();
+    status.brokers_not_after =
+        certificates.brokers_not_after.map(|at| at.to_string()).unwrap_or_default();
+    status.phase = authority.phase().name().to_owned();
+    status.waiting_for.clone_from(&certificates.waiting_for);
+    Some(status)
+}

@@ -1,0 +1,103 @@
+//! Makes the [`Protection`] of a spec and of what is there. Pure.
+
+use crds::Reason;
+use crds::cluster::resource::Cluster;
+use crds::cluster::security::SecurityMode;
+use k8s_openapi::jiff::SignedDuration;
+use kube::ResourceExt as _;
+
+use super::{Addresses, Protection, Stage, listeners, pod, settings};
+use crate::cluster::dereference::Live;
+use crate::cluster::identity::Noted;
+use crate::labels::{RENEW_AUTHORITY, REPLACE_AUTHORITY};
+use crate::pki::authority::Requests;
+use crate::verdict::Verdict;
+use crate::workload::{PodState, pod_state};
+
+/// A day.
+const DEFAULT_OVERLAP_S: i32 = 86_400;
+
+/// `noted` is what the identity ConfigMap says, and `ids` are the brokers that should be.
+pub(crate) fn validate(
+    object: &Cluster,
+    live: &Live,
+    noted: &Noted,
+    ids: &[i32],
+) -> Result<Protection, Verdict> {
+    let spec = object.spec.security.clone().unwrap_or_default();
+    let authority = spec.authority.unwrap_or_default();
+    let (goal, stage) = modes(spec.mode, live, noted);
+    let overlap_s = authority.overlap_seconds.unwrap_or(DEFAULT_OVERLAP_S);
+    let mut protection = Protection {
+        goal,
+        stage,
+        is_concerned: noted.security.is_some() || goal.max(stage.most()) > SecurityMode::Disabled,
+        listeners: object.spec.listeners.clone(),
+        addresses: Addresses::default(),
+        super_users: spec.super_users,
+        user_namespaces: spec.user_namespaces,
+        authority_secret: authority.secret_name,
+        requests: Requests {
+            cluster: object.name_any(),
+            given: None,
+            renew: object.annotations().get(RENEW_AUTHORITY).cloned(),
+            replace: object.annotations().get(REPLACE_AUTHORITY).cloned(),
+            overlap: SignedDuration::from_secs(overlap_s.into()),
+        },
+        network: spec.network_policy.unwrap_or_default(),
+    };
+    if let Some(problem) = problem(&protection, object) {
+        return Err(Verdict::stalled(Reason::InvalidSpec, problem));
+    }
+    let cluster = (object.name_any(), object.namespace().unwrap_or_default());
+    protection.addresses =
+        Addresses::find(&protection.listeners, (&cluster.0, &cluster.1), ids, live, &live.services);
+    Ok(protection)
+}
+
+/// The goal and the stage.
+fn modes(asked: Option<SecurityMode>, live: &Live, noted: &Noted) -> (SecurityMode, Stage) {
+    let is_down = live.sets.is_empty() && live.pods.is_empty();
+    let stage = noted.security.unwrap_or_else(|| unnoted(live));
+    let is_new = is_down && live.claims.is_empty();
+    let goal = asked.unwrap_or(if is_new { SecurityMode::Required } else { stage.most() });
+    // Brokers whose image refuses the settings never start, so there is no roll that could take them away.
+    let has_never_run = !noted.founded
+        && live.status.ready_replicas == 0
+        && live.pods.iter().any(|pod| matches!(pod_state(pod), PodState::Failing(_)))
+        && live.pods.iter().all(|pod| pod_state(pod) != PodState::Ready);
+    let needs_no_roll = is_down || (has_never_run && goal == SecurityMode::Disabled);
+    (goal, if needs_no_roll { Stage::at(goal) } else { stage })
+}
+
+/// The stage where the identity ConfigMap has none: the cluster has never been protected, or the ConfigMap was lost.
+fn unnoted(live: &Live) -> Stage {
+    let modes = || live.sets.iter().map(pod::mode_of_set);
+    match modes().min().zip(modes().max()) {
+        Some((from, to)) => Stage { from, to },
+        None if live.authority.is_some() => Stage::at(SecurityMode::Required),
+        None => Stage::OPEN,
+    }
+}
+
+fn problem(protection: &Protection, object: &Cluster) -> Option<String> {
+    if protection.goal == SecurityMode::Disabled && !protection.listeners.is_empty() {
+        let text = "spec.listeners are for a protected cluster: set spec.security.mode to optional or required, or take them away";
+        return Some(text.to_owned());
+    }
+    if protection.is_open() {
+        return None;
+    }
+    if let Some(key) = object.spec.config.keys().find(|key| settings::is_the_operators(key)) {
+        return Some(format!(
+            "spec.config may not set {key} in a protected cluster: the operator sets it from spec.security and spec.listeners; take it away"
+        ));
+    }
+    let is_odd = |user: &&String| {
+        !user.starts_with("User:") || user.contains(';') || user.contains(char::is_control)
+    };
+    if let Some(user) = protection.super_users.iter().find(is_odd) {
+        return Some(format!("spec.security.superUsers has {user:?}: write User: and one name"));
+    }
+    listeners::problem(&protection.listeners)
+}

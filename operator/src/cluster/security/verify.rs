@@ -1,0 +1,97 @@
+//! How far a phase of a replacement is: by the Secrets that hold the cluster's certificates, and by a handshake with every broker.
+
+use client::ClientSecurity;
+use crds::cluster::security::SecurityMode;
+use futures_util::future::join_all;
+use k8s_openapi::api::core::v1::Secret;
+use k8s_openapi::jiff::Timestamp;
+use kube::ResourceExt as _;
+use kube::api::{Api, ListParams};
+
+use super::{pod, probe};
+use crate::api::ApiFailure;
+use crate::cluster::dereference::Live;
+use crate::cluster::existing::broker_id;
+use crate::cluster::names;
+use crate::cluster::validate::Wanted;
+use crate::context::Context;
+use crate::kafka::{client_properties, operator_subject};
+use crate::pki::authority::{
+    Authority, CERTIFICATE_KEY, HOLDER_CLUSTER, HOLDER_NAMESPACE, Phase, Progress, TRUSTED_KEY,
+    secret_text,
+};
+use crate::workload::KAFKA_PORT;
+
+/// Secrets in one answer.
+const PAGE: u32 = 200;
+
+pub(super) async fn progress(
+    ctx: &Context,
+    (wanted, live): (&Wanted, &Live),
+    authority: &Authority,
+) -> Progress {
+    // A Secret in a namespace that has no grant must not be able to hold a replacement up.
+    let all = std::iter::once(&wanted.namespace).chain(&wanted.security.user_namespaces);
+    let is_watched = |name: &&String| ctx.config.namespace.as_ref().is_none_or(|n| n == *name);
+    let namespaces: Vec<&String> = all.filter(is_watched).collect();
+    for namespace in namespaces {
+        match holder_behind(ctx, wanted, namespace, authority).await {
+            Ok(None) => {}
+            Ok(Some(name)) => return Progress::Waiting(format!("Secret {namespace}/{name}")),
+            Err(failure) => return Progress::Waiting(failure.describe()),
+        }
+    }
+    brokers(wanted, live, authority).await.map_or_else(Progress::Waiting, |()| Progress::Verified)
+}
+
+/// The first Secret of a namespace that is not as far as the phase asks.
+async fn holder_behind(
+    ctx: &Context,
+    wanted: &Wanted,
+    namespace: &str,
+    authority: &Authority,
+) -> Result<Option<String>, ApiFailure> {
+    let secrets = Api::<Secret>::namespaced(ctx.client.clone(), namespace);
+    let labels = format!("{HOLDER_CLUSTER}={}", wanted.name);
+    let mut page = ListParams::default().labels(&labels).limit(PAGE);
+    loop {
+        let list = secrets.list(&page).await;
+        let list = list.map_err(|e| ApiFailure::new(format!("list Secrets of {namespace}"), e))?;
+        let is_ours = |s: &&Secret| s.labels().get(HOLDER_NAMESPACE) == Some(&wanted.namespace);
+        if let Some(secret) = list.items.iter().filter(is_ours).find(|s| is_behind(s, authority)) {
+            return Ok(Some(secret.name_any()));
+        }
+        match list.metadata.continue_.filter(|next| !next.is_empty()) {
+            Some(next) => page = page.continue_token(&next),
+            None => return Ok(None),
+        }
+    }
+}
+
+fn is_behind(secret: &Secret, authority: &Authority) -> bool {
+    match authority.phase() {
+        Phase::Trusting(next) => secret_text(secret, TRUSTED_KEY)
+            .is_some_and(|trusted| !trusted.contains(next.certificate_pem().trim())),
+        _ => secret_text(secret, CERTIFICATE_KEY)
+            .is_some_and(|certificate| !authority.signer().has_signed(certificate)),
+    }
+}
+
+/// Whether every broker with TLS accepts a certificate of the new authority; and, once that signs, presents one.
+async fn brokers(wanted: &Wanted, live: &Live, authority: &Authority) -> Result<(), String> {
+    let (new, trusted) = match authority.phase() {
+        Phase::Trusting(next) => (next, authority.trusted_pem()),
+        _ => (authority.signer(), authority.signer().certificate_pem()),
+    };
+    let issued = new.issue(&operator_subject(), Timestamp::now()).map_err(|e| e.to_string())?;
+    let security = ClientSecurity::from_properties(&client_properties(&issued, trusted));
+    let security = &security.map_err(|error| error.to_string())?;
+    let protected = live.sets.iter().filter(|set| pod::mode_of_set(set) > SecurityMode::Disabled);
+    let ids: Vec<i32> = protected.filter_map(broker_id).collect();
+    let ask = |id: i32| async move {
+        let host = names::host(&wanted.name, id, &wanted.namespace);
+        let answer = probe::api_keys((&host, KAFKA_PORT), security).await;
+        answer.map(drop).map_err(|why| format!("broker {id}: {why}"))
+    };
+    join_all(ids.into_iter().map(ask)).await.into_iter().collect()
+}

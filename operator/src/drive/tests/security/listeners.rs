@@ -1,0 +1,136 @@
+use super::*;
+use crate::pki::authority::Facts;
+
+fn names(demo: &Demo) -> Vec<String> {
+    Facts::read(&demo.secret("demo-broker-tls", "tls.crt"))
+        .unwrap()
+        .server_names
+        .into_iter()
+        .collect()
+}
+
+fn edit(demo: &Demo, name: &str, edit: impl Fn(&mut Value)) {
+    let mut object = demo.core(name).unwrap();
+    edit(&mut object);
+    demo.api.put(&format!("{CORE}/{name}"), object);
+}
+
+#[tokio::test]
+async fn a_broker_starts_without_a_load_balancer_and_restarts_once_for_its_address() {
+    let listener = json!({"name": "out", "type": "loadBalancer", "port": 9100, "annotations": {"a": "b"},
+        "from": [{"ipBlock": {"cidr": "192.0.2.0/24"}}]});
+    let demo = Demo::new(json!({"listeners": [listener]})).await;
+    assert_eq!(
+        message(&demo.run(1).await),
+        "waiting for an address of Service demo-out-0 and 1 more"
+    );
+    assert!(!demo.setting("listeners").unwrap().contains("OUT") && !demo.is_open(9100));
+    for (service, ip) in
+        [("services/demo-out-0", "192.0.2.1"), ("services/demo-out-bootstrap", "192.0.2.2")]
+    {
+        assert_eq!(demo.core(service).unwrap()["metadata"]["annotations"]["a"], "b");
+        edit(&demo, service, |s| s["status"] = json!({"loadBalancer": {"ingress": [{"ip": ip}]}}));
+    }
+    let status = demo.run(2).await;
+    assert!(demo.setting("advertised.listeners").unwrap().ends_with(",OUT://192.0.2.1:9100"));
+    assert!(names(&demo).contains(&"192.0.2.1".to_owned()));
+    assert_eq!(status["security"]["listeners"][2]["bootstrap"], "192.0.2.2:9100");
+    demo.api.writes();
+    edit(&demo, "services/demo-out-0", |service| service["status"] = json!({}));
+    demo.run(2).await;
+    assert_eq!(sets(&demo.api.writes()), [""; 0]);
+
+    change(&demo.api, "/spec", json!({}));
+    demo.run(1).await;
+    assert_eq!(demo.core("services/demo-out-0"), None);
+    assert!(
+        demo.core("services/demo-kafka").is_some()
+            && !demo.setting("listeners").unwrap().contains("OUT")
+    );
+}
+
+#[tokio::test]
+async fn listeners_whose_addresses_are_known_are_served_from_the_start() {
+    let oauth =
+        json!({"jwksUrl": "https://id.example.com/keys", "issuer": "i", "audience": "kafka"});
+    let demo = Demo::new(json!({"listeners": [
+        {"name": "node", "type": "nodePort", "port": 9100, "authentication": "tls", "bootstrap": {"nodePort": 30000}, "brokers": [{"id": 0, "nodePort": 30001}]},
+        {"name": "look", "type": "portForward", "port": 9101, "advertisedPort": 19092},
+        {"name": "token", "type": "internal", "port": 9102, "authentication": "oauth", "oauth": oauth, "certificateSecret": "own"},
+    ]}))
+    .await;
+    let advertised = ",NODE://$(HOST_IP):30001,LOOK://localhost:19092,TOKEN://demo-0-0.demo-brokers.shop.svc:9102";
+    assert!(demo.setting("advertised.listeners").unwrap().ends_with(advertised));
+    assert_eq!(demo.setting("listener.name.node.ssl.client.auth").unwrap(), "required");
+    assert_eq!(
+        demo.setting("listener.name.token.sasl.oauthbearer.expected.audience").unwrap(),
+        "kafka"
+    );
+    assert!(message(&demo.run(1).await).contains("there is no Secret own"));
+    let certificate = demo.secret("demo-broker-tls", "ca.crt");
+    put_secret(
+        &demo.api,
+        json!({"name": "own"}),
+        &[("tls.crt", &certificate), ("tls.key", "PRIVATE KEY")],
+    );
+    edit(&demo, "pods/demo-0-0", |pod| pod["status"]["hostIP"] = json!("192.0.2.7"));
+    let listeners = demo.pass().await["security"]["listeners"].take();
+    assert!(demo.secret("demo-broker-tls", "listener-token.pem").ends_with(&certificate));
+    assert!(names(&demo).contains(&"192.0.2.7".to_owned()));
+    assert_eq!(listeners[2]["bootstrap"], "192.0.2.7:30000");
+    assert_eq!(
+        listeners[3]["commands"],
+        json!(["kubectl -n shop port-forward pod/demo-0-0 19092:9101"])
+    );
+    assert_eq!(listeners[4]["bootstrap"], "demo-kafka.shop.svc:9102");
+}
+
+#[tokio::test]
+async fn host_names_lead_to_the_brokers_by_the_routes_that_kubernetes_knows() {
+    let listener = |name: &str, kind: &str, port: i32| json!({"name": name, "type": kind, "port": port, "advertisedHost": format!("{name}-{{id}}.example.com"), "bootstrap": {"host": format!("{name}.example.com")}});
+    let mut routed = listener("gate", "tlsRoute", 9100);
+    routed["gateway"] = json!({"name": "edge"});
+    let demo = Demo::new(json!({"listeners": [routed, listener("web", "ingress", 9101)]})).await;
+    assert!(
+        demo.setting("advertised.listeners")
+            .unwrap()
+            .ends_with(",GATE://gate-0.example.com:443,WEB://web-0.example.com:443")
+    );
+    let ingress =
+        demo.api.get("/apis/networking.k8s.io/v1/namespaces/shop/ingresses/demo-web-0").unwrap();
+    assert_eq!(ingress["spec"]["rules"][0]["host"], "web-0.example.com");
+    let routes = ["v1", "v1alpha3", "v1alpha2"].map(|version| {
+        format!("/apis/gateway.networking.k8s.io/{version}/namespaces/shop/tlsroutes/demo-gate-0")
+    });
+    demo.api.refuse(&routes);
+    assert!(message(&demo.run(1).await).contains("install the Gateway API"));
+    demo.api.refuse(&routes[..2]);
+    demo.run(1).await;
+    assert_eq!(
+        demo.api.get(&routes[2]).unwrap()["spec"]["hostnames"],
+        json!(["gate-0.example.com"])
+    );
+}
+
+#[tokio::test]
+async fn a_listener_that_cannot_work_is_refused_with_its_place() {
+    for (listener, why) in [
+        (json!({"name": "scram", "type": "internal", "port": 9100}), "the name is taken"),
+        (json!({"name": "a", "type": "internal", "port": 9644}), "port 9644 is taken"),
+        (json!({"name": "a", "type": "ingress", "port": 9100}), "a host name of its own"),
+        (
+            json!({"name": "a", "type": "internal", "port": 9100, "authentication": "oauth"}),
+            "go together",
+        ),
+        (
+            json!({"name": "a", "type": "nodePort", "port": 9100, "advertisedHost": "a,B://b"}),
+            "neither a host name",
+        ),
+    ] {
+        let status = Demo::new(json!({"listeners": [listener]})).await.pass().await;
+        assert!(
+            message(&status).starts_with("spec.listeners[0]") && message(&status).contains(why),
+            "{status}"
+        );
+    }
+}

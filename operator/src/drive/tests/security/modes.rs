@@ -1,0 +1,114 @@
+use super::*;
+
+fn mode(mode: &str) -> Value {
+    json!({"security": {"mode": mode}})
+}
+
+/// Deletes the Cluster, and makes another one of the same name.
+async fn make_anew(demo: &Demo) {
+    demo.api.remove(SET);
+    demo.api.remove(&format!("{CORE}/pods/demo-0-0"));
+    demo.api.put(&path::<Cluster>("demo"), object("Cluster", "demo", json!({})));
+    demo.pass().await;
+}
+
+#[tokio::test]
+async fn a_new_cluster_is_protected_and_stays_so_whatever_is_lost() {
+    let demo = Demo::new(json!({"security": {"superUsers": ["User:a$(B)"]}})).await;
+    let status = demo.run(1).await;
+    assert_eq!(status["bootstrap"], "demo-kafka.shop.svc:9093");
+    assert_eq!(status["security"]["listeners"][1]["bootstrap"], "demo-kafka.shop.svc:9094");
+    let users = "User:vltava:broker;User:vltava:operator;User:a$$(B)";
+    assert_eq!(demo.setting("super.users").unwrap(), users);
+    assert_eq!(demo.setting("listener.name.internal.ssl.allow.plaintext"), None);
+    assert!(!demo.is_open(9092) && demo.is_open(9093) && demo.is_open(9644));
+    assert!(demo.ctx.kafka.brokers_https("demo-kafka.shop.svc:9092").is_some());
+    let authority = demo.core("secrets/demo-authority-key").unwrap();
+    assert!(authority["metadata"].get("ownerReferences").is_none());
+    assert!(!demo.api.get(SET).unwrap().to_string().contains("authority-key"));
+
+    demo.api.remove(&format!("{CORE}/configmaps/demo-identity"));
+    demo.run(1).await;
+    assert_eq!(demo.stage(), "required");
+    make_anew(&demo).await;
+    assert_eq!(demo.setting("inter.broker.listener.name").unwrap(), "INTERNAL");
+    assert_eq!(demo.core("secrets/demo-authority-key").unwrap(), authority);
+}
+
+#[tokio::test]
+async fn an_open_cluster_stays_as_it_is_also_when_it_is_made_anew() {
+    let demo = Demo::new(mode("disabled")).await;
+    change(&demo.api, "/spec", json!({}));
+    let status = demo.run(2).await;
+    assert_eq!((&status["security"], demo.stage()), (&Value::Null, Value::Null));
+    make_anew(&demo).await;
+    assert_eq!(demo.setting("listeners"), None);
+    let writes = demo.api.writes();
+    assert!(!writes.iter().any(|w| w.contains("/secrets/") || w == POLICY), "{writes:?}");
+    // No broker has said that its image has TLS.
+    change(&demo.api, "/spec", mode("required"));
+    let status = demo.run(3).await;
+    assert!(message(&status).contains("broker 0 does not answer"), "{status}");
+    assert_eq!((demo.stage(), demo.setting("listeners")), (json!("disabled"), None));
+}
+
+#[tokio::test]
+async fn each_step_waits_for_the_workers_to_change_over() {
+    let demo = Demo::new(mode("optional")).await;
+    let pod = format!("{CORE}/pods/connect-0");
+    let worker = |port: i32| {
+        let labels = json!({"app.kubernetes.io/managed-by": "vltava-operator"});
+        let containers =
+            json!([{"name": "c", "args": [format!("--bootstrap=demo-kafka.shop.svc:{port}")]}]);
+        demo.api.put(&pod, json!({"metadata": {"name": "connect-0", "labels": labels}, "spec": {"containers": containers}}));
+    };
+    assert!(
+        demo.setting("super.users").unwrap().ends_with(";User:ANONYMOUS") && demo.is_open(9092)
+    );
+    worker(9092);
+    change(&demo.api, "/spec", mode("required"));
+    let status = demo.run(2).await;
+    assert!(message(&status).contains("pod connect-0 does not use port 9092"), "{status}");
+    assert_eq!(status["bootstrap"], "demo-kafka.shop.svc:9092");
+    worker(9094);
+    assert_eq!(demo.run(2).await["security"]["mode"], "optional");
+    assert_eq!((demo.stage(), demo.is_open(9092)), (json!("optional,required"), true));
+    assert_eq!(demo.run(2).await["security"]["mode"], "required");
+    assert!(!demo.setting("super.users").unwrap().contains("ANONYMOUS") && !demo.is_open(9092));
+
+    change(&demo.api, "/spec", mode("disabled"));
+    let status = demo.run(6).await;
+    assert!(message(&status).contains("pod connect-0 does not use port 9094"), "{status}");
+    assert_eq!((&status["security"], demo.stage()), (&Value::Null, json!("optional")));
+    worker(9092);
+    demo.run(2).await;
+    assert_eq!((demo.stage(), demo.setting("listeners")), (json!("optional,disabled"), None));
+    assert!(demo.ctx.kafka.brokers_https("demo-kafka.shop.svc:9092").is_none());
+    // Server-side apply takes the annotation away, which this API server does not.
+    let mut set = demo.api.get(SET).unwrap();
+    set["spec"]["template"]["metadata"]["annotations"] = json!({});
+    demo.api.put(SET, set);
+    demo.run(2).await;
+    assert_eq!(demo.stage(), "disabled");
+    assert_eq!((demo.core("secrets/demo-broker-tls"), demo.api.get(POLICY)), (None, None));
+}
+
+#[tokio::test]
+async fn keys_that_fight_the_operator_are_refused_only_where_it_protects() {
+    let config = json!({"listener.name.scram.ssl.client.auth": "none"});
+    let protected = Demo::new(json!({"config": config})).await;
+    assert!(message(&protected.pass().await).starts_with("spec.config may not set listener.name"));
+    let open = Demo::new(json!({"config": config, "security": {"mode": "disabled"}})).await;
+    assert!(open.api.get(SET).is_some());
+}
+
+#[tokio::test]
+async fn a_new_cluster_whose_brokers_do_not_start_can_be_opened() {
+    let demo = Demo::new(json!({})).await;
+    start_pods(&demo.api, 0..1, Some(0));
+    demo.pass().await;
+    assert_eq!(demo.stage(), "required");
+    change(&demo.api, "/spec", mode("disabled"));
+    demo.pass().await;
+    assert_eq!(demo.setting("listeners"), None);
+}
