@@ -210,6 +210,14 @@ mod tests {
         }
     }
 
+    #[test]
+    fn only_what_comes_before_a_login_needs_no_right() {
+        let open = [ApiKey::ApiVersions, ApiKey::SaslHandshake, ApiKey::SaslAuthenticate];
+        for api in TABLE {
+            assert_eq!(api.needs_rights, !open.contains(&api.key), "{:?}", api.key);
+        }
+    }
+
     /// It answers for another node, which must have offered it.
     #[test]
     fn what_is_passed_on_is_offered_to_clients() {

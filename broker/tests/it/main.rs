@@ -1,6 +1,7 @@
 //! The broker over real sockets.
 
 mod admin;
+mod authorization;
 mod cluster;
 mod cluster_protocol;
 mod compaction;

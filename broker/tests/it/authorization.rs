@@ -1,0 +1,46 @@
+//! ACLs. The clients are anonymous: they create ACLs as a super user, and are held to them after a restart.
+
+mod acls;
+mod every_api;
+mod forwarded;
+mod listings;
+mod requests;
+
+use std::time::Duration;
+
+use client::{Admin, Client, ClientConfig};
+use security::Principal;
+use security::acl::{Acl, Operation, ResourceType};
+
+use crate::support::TestBroker;
+
+const AUTHORIZER: (&str, &str) =
+    ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+const SUPER_USER: (&str, &str) = ("super.users", "User:root; User:ANONYMOUS");
+
+fn allow(operation: Operation, of: ResourceType, name: &str) -> Acl {
+    Acl::allow(&Principal::anonymous(), operation, of, name)
+}
+
+fn admin(port: u16) -> Admin {
+    Client::new(ClientConfig::new(&format!("127.0.0.1:{port}"))).admin()
+}
+
+/// A broker with the topics `mine` and `hidden`, whose clients are super users.
+async fn start() -> TestBroker {
+    let small = ("transaction.state.log.num.partitions", "1");
+    let broker = TestBroker::start(&[AUTHORIZER, SUPER_USER, small]).await;
+    broker.create(&[("mine", 1), ("hidden", 1)]).await;
+    broker
+}
+
+/// From now on clients have these rights alone.
+async fn restrict(broker: &mut TestBroker, acls: &[Acl]) {
+    admin(broker.port()).create_acls(acls).await.unwrap();
+    broker.set("super.users", "");
+    broker.restart().await;
+}
+
+async fn within_a_minute(test: impl Future<Output = ()>) {
+    tokio::time::timeout(Duration::from_secs(60), Box::pin(test)).await.expect("the test ends");
+}

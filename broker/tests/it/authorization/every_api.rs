@@ -1,0 +1,103 @@
+//! Every API in every version: without a right, with rights on other resources, and with the right.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+
+use protocol::messages::{ApiVersionsRequest, MetadataRequest};
+use protocol::{ApiKey, ErrorCode, Request, Uuid};
+use security::acl::{CLUSTER, Operation, ResourceType};
+
+use super::requests::{about_resources, about_the_cluster};
+use super::{allow, restrict, start, within_a_minute};
+use crate::support::{Conn, TestBroker};
+
+/// They refuse nobody: they need no right, or leave out what the client may not see.
+const NEVER_REFUSED: &[ApiKey] =
+    &[ApiKey::ApiVersions, ApiKey::DescribeCluster, ApiKey::ListGroups, ApiKey::ListTransactions];
+
+const DENIALS: [ErrorCode; 4] = [
+    ErrorCode::TOPIC_AUTHORIZATION_FAILED,
+    ErrorCode::GROUP_AUTHORIZATION_FAILED,
+    ErrorCode::CLUSTER_AUTHORIZATION_FAILED,
+    ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+];
+
+/// Sends requests that are all denied, or none of which is.
+pub(super) struct Survey {
+    conn: Conn,
+    is_denied: bool,
+    asked: BTreeSet<i16>,
+}
+
+impl Survey {
+    async fn of(broker: &TestBroker, is_denied: bool) -> Self {
+        Self { conn: broker.connect().await, is_denied, asked: BTreeSet::new() }
+    }
+
+    pub(super) async fn ask<R: Request>(&mut self, request: impl Fn(i16) -> R) {
+        self.ask_in(R::VERSIONS, request).await;
+    }
+
+    pub(super) async fn ask_in<R: Request>(
+        &mut self,
+        versions: RangeInclusive<i16>,
+        request: impl Fn(i16) -> R,
+    ) {
+        self.asked.insert(R::KEY.into());
+        for version in versions {
+            let response = format!("{:?}", self.conn.call(&request(version), version).await);
+            let has = |code: &ErrorCode| {
+                [",", " "]
+                    .iter()
+                    .any(|end| response.contains(&format!("error_code: {}{end}", code.0)))
+            };
+            assert_eq!(DENIALS.iter().any(has), self.is_denied, "version {version}: {response}");
+        }
+    }
+}
+
+pub(super) async fn topic_id(broker: &TestBroker, name: &str) -> Uuid {
+    let all = MetadataRequest { topics: None, ..Default::default() };
+    let topics = broker.connect().await.call(&all, 12).await.topics;
+    topics.iter().find(|topic| topic.name.as_deref() == Some(name)).unwrap().topic_id
+}
+
+#[tokio::test]
+async fn every_api_refuses_a_client_without_rights() {
+    within_a_minute(async {
+        let mut broker = start().await;
+        let id = topic_id(&broker, "hidden").await;
+        restrict(&mut broker, &[]).await;
+        let mut survey = Survey::of(&broker, true).await;
+        about_resources(&mut survey, "hidden", id).await;
+        about_the_cluster(&mut survey).await;
+        survey.asked.extend(NEVER_REFUSED.iter().map(|key| i16::from(*key)));
+        for api in survey.conn.call(&ApiVersionsRequest::default(), 0).await.api_keys {
+            assert!(survey.asked.contains(&api.api_key), "API {} was not asked", api.api_key);
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn rights_hold_for_their_resources_alone() {
+    within_a_minute(async {
+        let mut broker = start().await;
+        let (mine, hidden) = (topic_id(&broker, "mine").await, topic_id(&broker, "hidden").await);
+        let types = [ResourceType::Topic, ResourceType::Group, ResourceType::TransactionalId];
+        restrict(&mut broker, &types.map(|of| allow(Operation::All, of, "mine"))).await;
+        about_resources(&mut Survey::of(&broker, true).await, "hidden", hidden).await;
+        about_resources(&mut Survey::of(&broker, false).await, "mine", mine).await;
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn rights_on_the_cluster_are_enough_for_its_apis() {
+    within_a_minute(async {
+        let mut broker = start().await;
+        restrict(&mut broker, &[allow(Operation::All, ResourceType::Cluster, CLUSTER)]).await;
+        about_the_cluster(&mut Survey::of(&broker, false).await).await;
+    })
+    .await;
+}

@@ -1,0 +1,161 @@
+//! Requests of which a part is allowed.
+
+use std::time::Duration;
+
+use protocol::ErrorCode;
+use protocol::messages::metadata_request::MetadataRequestTopic;
+use protocol::messages::offset_commit_request::OffsetCommitRequestTopic;
+use protocol::messages::*;
+use security::acl::Operation::{Create, Describe, Read, Write};
+use security::acl::ResourceType::{Group, Topic};
+
+use super::every_api::topic_id;
+use super::{allow, restrict, start, within_a_minute};
+use crate::support::{Conn, TestBroker};
+use crate::wire::{self, batch, decode, fetch_request, produce_request};
+
+const DENIED: i16 = ErrorCode::TOPIC_AUTHORIZATION_FAILED.0;
+
+/// Asks again while the coordinator loads, or has not done what is waited for.
+async fn until<R: protocol::Request>(
+    conn: &mut Conn,
+    request: &R,
+    version: i16,
+    is_done: impl Fn(&R::Response) -> bool,
+) -> R::Response {
+    loop {
+        let response = conn.call(request, version).await;
+        if is_done(&response) {
+            return response;
+        }
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+}
+
+async fn commit_both(broker: &TestBroker, group: &'static str) {
+    let mut conn = broker.connect().await;
+    conn.call(&FindCoordinatorRequest::default(), 0).await;
+    let topics = ["mine", "hidden"].map(|name| OffsetCommitRequestTopic {
+        name: name.into(),
+        partitions: vec![Default::default()],
+        ..Default::default()
+    });
+    let request =
+        OffsetCommitRequest { group_id: group.into(), topics: topics.into(), ..Default::default() };
+    until(&mut conn, &request, 8, |of| of.topics[0].partitions[0].error_code == 0).await;
+}
+
+#[tokio::test]
+async fn produce_and_fetch_serve_the_topics_that_are_allowed() {
+    within_a_minute(async {
+        let mut broker = start().await;
+        restrict(&mut broker, &[allow(Read, Topic, "mine"), allow(Write, Topic, "mine")]).await;
+        let mut conn = wire::Conn::to(([127, 0, 0, 1], broker.port()).into()).await;
+        let mut produce = produce_request("hidden", -1, batch(&["a"]));
+        produce.topic_data.extend(produce_request("mine", -1, batch(&["b"])).topic_data);
+        let topics = conn.call(9, &produce).await.responses;
+        let codes: Vec<_> =
+            topics.iter().map(|of| (&*of.name, of.partition_responses[0].error_code)).collect();
+        assert_eq!(codes, [("mine", 0), ("hidden", DENIED)]);
+
+        let mut fetch = fetch_request("hidden", 0, 0);
+        fetch.topics.extend(fetch_request("mine", 0, 0).topics);
+        let topics = conn.call(12, &fetch).await.responses;
+        let read = topics
+            .iter()
+            .map(|of| (of.partitions[0].error_code, decode(&of.partitions[0].records).len()));
+        assert_eq!(read.collect::<Vec<_>>(), [(0, 1), (DENIED, 0)]);
+
+        conn.send(9, &ProduceRequest { acks: 0, ..produce }).await;
+        assert_eq!(
+            conn.frame().await,
+            None,
+            "only a closed connection tells a producer with acks=0"
+        );
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn metadata_shows_and_creates_what_is_allowed() {
+    within_a_minute(async {
+        let mut broker = start().await;
+        let topic_id = topic_id(&broker, "hidden").await;
+        let acls = [
+            allow(Read, Topic, "mine"),
+            allow(Describe, Topic, "new").prefixed(),
+            allow(Create, Topic, "new1"),
+        ];
+        restrict(&mut broker, &acls).await;
+        let mut conn = broker.connect().await;
+        let mut request = MetadataRequest {
+            topics: None,
+            include_topic_authorized_operations: true,
+            ..Default::default()
+        };
+        let topics = conn.call(&request, 12).await.topics;
+        let shown: Vec<_> =
+            topics.iter().map(|of| (of.name.as_deref(), of.topic_authorized_operations)).collect();
+        assert_eq!(shown, [(Some("mine"), (1 << Read.code()) | (1 << Describe.code()))]);
+        let page = conn.call(&DescribeTopicPartitionsRequest::default(), 0).await;
+        assert_eq!(
+            page.topics.iter().map(|of| of.name.as_deref()).collect::<Vec<_>>(),
+            [Some("mine")]
+        );
+
+        let named = ["new1", "new2"]
+            .map(|name| MetadataRequestTopic { name: Some(name.into()), ..Default::default() });
+        request.topics = Some(
+            named.into_iter().chain([MetadataRequestTopic { topic_id, name: None }]).collect(),
+        );
+        let topics = conn.call(&request, 12).await.topics;
+        let shown: Vec<_> = topics.iter().map(|of| (of.name.as_deref(), of.error_code)).collect();
+        assert_eq!(shown, [(Some("new1"), 0), (Some("new2"), DENIED), (None, DENIED)]);
+
+        // In version 0 a list from which all is refused must not become one of all topics.
+        let request = MetadataRequest {
+            topics: Some(vec![MetadataRequestTopic::default()]),
+            ..Default::default()
+        };
+        assert_eq!(conn.call(&request, 0).await.topics.len(), 1);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn groups_offsets_and_expressions_leave_out_what_may_not_be_described() {
+    within_a_minute(async {
+        let mut broker = start().await;
+        commit_both(&broker, "mine").await;
+        commit_both(&broker, "hidden").await;
+        restrict(&mut broker, &[allow(Read, Topic, "mine"), allow(Read, Group, "mine")]).await;
+        let (mut conn, id) = (broker.connect().await, topic_id(&broker, "mine").await);
+        let groups = until(&mut conn, &ListGroupsRequest::default(), 4, |of| of.error_code == 0)
+            .await
+            .groups;
+        assert_eq!(groups.iter().map(|of| &*of.group_id).collect::<Vec<_>>(), ["mine"]);
+        let all =
+            OffsetFetchRequest { group_id: "mine".into(), topics: None, ..Default::default() };
+        let topics = until(&mut conn, &all, 7, |of| of.error_code == 0).await.topics;
+        assert_eq!(topics.iter().map(|of| &*of.name).collect::<Vec<_>>(), ["mine"]);
+
+        let mut join = ConsumerGroupHeartbeatRequest {
+            group_id: "mine".into(),
+            member_id: "m".into(),
+            rebalance_timeout_ms: 60_000,
+            subscribed_topic_regex: Some(".*".into()),
+            topic_partitions: Some(Vec::new()),
+            ..Default::default()
+        };
+        let assigned = |of: &ConsumerGroupHeartbeatResponse| -> Vec<_> {
+            of.assignment.iter().flat_map(|of| &of.topic_partitions).map(|of| of.topic_id).collect()
+        };
+        assert_eq!(
+            assigned(&until(&mut conn, &join, 1, |of| !assigned(of).is_empty()).await),
+            [id]
+        );
+        join.subscribed_topic_names = Some(vec!["hidden".into()]);
+        assert_eq!(conn.call(&join, 1).await.error_code, DENIED);
+    })
+    .await;
+}

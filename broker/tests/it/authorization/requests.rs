@@ -1,0 +1,96 @@
+//! A request of every API. Topic, group and transactional id of each have one name.
+
+use protocol::messages::*;
+use protocol::{Str, Uuid};
+
+use super::every_api::Survey;
+use crate::wire::{batch, fetch_request, produce_request};
+
+/// A message with these fields, and defaults for the others. A type in a module is written with a slash.
+macro_rules! with {
+    ($($path:ident)/+ $(, $field:ident: $value:expr)*) => {{
+        let mut message = <$($path)::+>::default();
+        $(message.$field = $value;)*
+        message
+    }};
+}
+
+/// Lists of one item that has its defaults: partition 0.
+fn one<T: Default>() -> Vec<T> {
+    vec![T::default()]
+}
+
+#[rustfmt::skip]
+pub(super) async fn about_resources(to: &mut Survey, name: &'static str, id: Uuid) {
+    let n = || Str::from(name);
+    let when = |is_so: bool| if is_so { n() } else { Str::EMPTY };
+    let list = |is_so: bool| if is_so { vec![n()] } else { Vec::new() };
+    to.ask(|_| { let mut it = produce_request(name, 1, batch(&["a"])); it.topic_data[0].topic_id = id; it }).await;
+    to.ask(|_| { let mut it = fetch_request(name, 0, 0); it.topics[0].topic_id = id; it }).await;
+    to.ask(|_| with!(ListOffsetsRequest, topics: vec![with!(list_offsets_request/ListOffsetsTopic, name: n(), partitions: one())])).await;
+    to.ask(|_| with!(MetadataRequest, topics: Some(vec![with!(metadata_request/MetadataRequestTopic, name: Some(n()))]))).await;
+    to.ask(|_| with!(DescribeTopicPartitionsRequest, topics: vec![describe_topic_partitions_request::TopicRequest { name: n() }])).await;
+    to.ask(|v| with!(FindCoordinatorRequest, key: when(v < 4), coordinator_keys: list(v >= 4))).await;
+    to.ask(|_| with!(OffsetCommitRequest, group_id: n(), topics: vec![offset_commit_request::OffsetCommitRequestTopic { name: n(), topic_id: id, partitions: one() }])).await;
+    to.ask(|v| match v {
+        ..8 => with!(OffsetFetchRequest, group_id: n(), topics: Some(vec![offset_fetch_request::OffsetFetchRequestTopic { name: n(), partition_indexes: one() }])),
+        _ => with!(OffsetFetchRequest, groups: vec![with!(offset_fetch_request/OffsetFetchRequestGroup, group_id: n())]),
+    }).await;
+    to.ask(|_| with!(JoinGroupRequest, group_id: n())).await;
+    to.ask(|_| with!(SyncGroupRequest, group_id: n(), protocol_type: Some(n()), protocol_name: Some(n()))).await;
+    to.ask(|_| with!(HeartbeatRequest, group_id: n())).await;
+    to.ask(|_| with!(LeaveGroupRequest, group_id: n())).await;
+    to.ask(|_| with!(ConsumerGroupHeartbeatRequest, group_id: n())).await;
+    to.ask(|_| with!(StreamsGroupHeartbeatRequest, group_id: n())).await;
+    to.ask(|v| with!(DescribeGroupsRequest, groups: vec![n()], include_authorized_operations: v >= 3)).await;
+    to.ask(|_| with!(ConsumerGroupDescribeRequest, group_ids: vec![n()])).await;
+    to.ask(|_| with!(StreamsGroupDescribeRequest, group_ids: vec![n()])).await;
+    to.ask(|_| with!(OffsetDeleteRequest, group_id: n())).await;
+    to.ask(|_| DeleteGroupsRequest { groups_names: vec![n()] }).await;
+    to.ask(|_| with!(InitProducerIdRequest, transactional_id: Some(n()))).await;
+    to.ask(|_| with!(AddOffsetsToTxnRequest, transactional_id: n(), group_id: n())).await;
+    to.ask(|_| with!(EndTxnRequest, transactional_id: n())).await;
+    to.ask(|_| with!(TxnOffsetCommitRequest, transactional_id: n(), group_id: n(), topics: vec![txn_offset_commit_request::TxnOffsetCommitRequestTopic { name: n(), partitions: one() }])).await;
+    to.ask(|_| DescribeTransactionsRequest { transactional_ids: vec![n()] }).await;
+    to.ask_in(0..=3, |_| with!(AddPartitionsToTxnRequest, v3_and_below_transactional_id: n(), v3_and_below_topics: vec![add_partitions_to_txn_request::AddPartitionsToTxnTopic { name: n(), partitions: one() }])).await;
+    to.ask(|_| DescribeProducersRequest { topics: vec![describe_producers_request::TopicRequest { name: n(), partition_indexes: one() }] }).await;
+    to.ask(|_| with!(OffsetForLeaderEpochRequest, topics: vec![offset_for_leader_epoch_request::OffsetForLeaderTopic { topic: n(), partitions: one() }])).await;
+    to.ask(|_| with!(DeleteRecordsRequest, topics: vec![delete_records_request::DeleteRecordsTopic { name: n(), partitions: one() }])).await;
+    for kind in [2, 32] {
+        to.ask(|_| with!(DescribeConfigsRequest, resources: vec![with!(describe_configs_request/DescribeConfigsResource, resource_type: kind, resource_name: n())])).await;
+        to.ask(|_| with!(AlterConfigsRequest, resources: vec![with!(alter_configs_request/AlterConfigsResource, resource_type: kind, resource_name: n())])).await;
+        to.ask(|_| with!(IncrementalAlterConfigsRequest, resources: vec![with!(incremental_alter_configs_request/AlterConfigsResource, resource_type: kind, resource_name: n())])).await;
+    }
+    to.ask(|_| with!(CreatePartitionsRequest, topics: vec![with!(create_partitions_request/CreatePartitionsTopic, name: n())])).await;
+    to.ask(|v| match v {
+        ..6 => with!(DeleteTopicsRequest, topic_names: vec![n()]),
+        _ => with!(DeleteTopicsRequest, topics: vec![delete_topics_request::DeleteTopicState { name: None, topic_id: id }]),
+    }).await;
+    to.ask(|_| with!(CreateTopicsRequest, topics: vec![with!(create_topics_request/CreatableTopic, name: n(), num_partitions: 1, replication_factor: 1)])).await;
+}
+
+#[rustfmt::skip]
+pub(super) async fn about_the_cluster(to: &mut Survey) {
+    to.ask(|v| with!(FetchRequest, replica_id: if v < 15 { 7 } else { -1 }, topics: fetch_request("mine", 0, 0).topics,
+        replica_state: with!(fetch_request/ReplicaState, replica_id: if v < 15 { -1 } else { 7 }))).await;
+    to.ask(|_| with!(InitProducerIdRequest, transactional_id: None)).await;
+    to.ask_in(4..=5, |_| AddPartitionsToTxnRequest::default()).await;
+    to.ask(|_| WriteTxnMarkersRequest { markers: vec![with!(write_txn_markers_request/WritableTxnMarker, topics: vec![with!(write_txn_markers_request/WritableTxnMarkerTopic, partition_indexes: one())])] }).await;
+    to.ask(|_| with!(DescribeConfigsRequest, resources: vec![with!(describe_configs_request/DescribeConfigsResource, resource_type: 4)])).await;
+    to.ask(|_| with!(IncrementalAlterConfigsRequest, resources: vec![with!(incremental_alter_configs_request/AlterConfigsResource, resource_type: 4)])).await;
+    to.ask(|_| with!(ElectLeadersRequest, topic_partitions: Some(vec![with!(elect_leaders_request/TopicPartitions, partitions: one())]))).await;
+    to.ask(|_| AlterReplicaLogDirsRequest { dirs: vec![with!(alter_replica_log_dirs_request/AlterReplicaLogDir, topics: vec![with!(alter_replica_log_dirs_request/AlterReplicaLogDirTopic, partitions: one())])] }).await;
+    // Earlier versions have no error code: they are refused by an empty response.
+    to.ask_in(3..=*<DescribeLogDirsRequest as protocol::Message>::VERSIONS.end(), |_| DescribeLogDirsRequest::default()).await;
+    to.ask(|_| with!(UnregisterBrokerRequest, broker_id: 99)).await;
+    to.ask(|_| CreateAclsRequest { creations: one() }).await;
+    to.ask(|_| DeleteAclsRequest { filters: one() }).await;
+    to.ask(|_| with!(AlterClientQuotasRequest, entries: one())).await;
+    macro_rules! empty { ($($request:ident),*) => { $(to.ask(|_| $request::default()).await;)* } }
+    empty!(
+        ListConfigResourcesRequest, AlterPartitionReassignmentsRequest, ListPartitionReassignmentsRequest, UpdateFeaturesRequest,
+        DescribeQuorumRequest, AddRaftVoterRequest, RemoveRaftVoterRequest, DescribeAclsRequest, DescribeClientQuotasRequest,
+        PartitionTrafficRequest, QuorumMessageRequest, BrokerRegistrationRequest, BrokerHeartbeatRequest, AlterPartitionRequest,
+        AllocateProducerIdsRequest, EnvelopeRequest
+    );
+}
