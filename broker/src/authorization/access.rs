@@ -103,7 +103,7 @@ impl<'a> Access<'a> {
 
     /// Whether the client has come to a broker, and not to a controller.
     pub(super) fn is_at_broker(&self) -> bool {
-        self.broker.roles.broker
+        self.broker.is_broker_to(self.identity)
     }
 
     /// Logs that the client was allowed to change a resource.
