@@ -211,8 +211,14 @@ mod tests {
     }
 
     #[test]
-    fn only_what_comes_before_a_login_needs_no_right() {
-        let open = [ApiKey::ApiVersions, ApiKey::SaslHandshake, ApiKey::SaslAuthenticate];
+    fn only_logins_and_the_owners_of_tokens_need_no_right() {
+        let open = [
+            ApiKey::ApiVersions,
+            ApiKey::SaslHandshake,
+            ApiKey::SaslAuthenticate,
+            ApiKey::RenewDelegationToken,
+            ApiKey::ExpireDelegationToken,
+        ];
         for api in TABLE {
             assert_eq!(api.needs_rights, !open.contains(&api.key), "{:?}", api.key);
         }

@@ -12,8 +12,22 @@ use super::{allow, restrict, start, within_a_minute};
 use crate::support::{Conn, TestBroker};
 
 /// They refuse nobody: they need no right, or leave out what the client may not see.
-const NEVER_REFUSED: &[ApiKey] =
-    &[ApiKey::ApiVersions, ApiKey::DescribeCluster, ApiKey::ListGroups, ApiKey::ListTransactions];
+const NEVER_REFUSED: &[ApiKey] = &[
+    ApiKey::ApiVersions,
+    ApiKey::DescribeCluster,
+    ApiKey::ListGroups,
+    ApiKey::ListTransactions,
+    ApiKey::SaslHandshake,
+    ApiKey::SaslAuthenticate,
+];
+
+/// They refuse every anonymous client, whatever its rights.
+const NEED_A_LOGIN: &[ApiKey] = &[
+    ApiKey::CreateDelegationToken,
+    ApiKey::RenewDelegationToken,
+    ApiKey::ExpireDelegationToken,
+    ApiKey::DescribeDelegationToken,
+];
 
 const DENIALS: [ErrorCode; 4] = [
     ErrorCode::TOPIC_AUTHORIZATION_FAILED,
@@ -71,7 +85,7 @@ async fn every_api_refuses_a_client_without_rights() {
         let mut survey = Survey::of(&broker, true).await;
         about_resources(&mut survey, "hidden", id).await;
         about_the_cluster(&mut survey).await;
-        survey.asked.extend(NEVER_REFUSED.iter().map(|key| i16::from(*key)));
+        survey.asked.extend(NEVER_REFUSED.iter().chain(NEED_A_LOGIN).map(|key| i16::from(*key)));
         for api in survey.conn.call(&ApiVersionsRequest::default(), 0).await.api_keys {
             assert!(survey.asked.contains(&api.api_key), "API {} was not asked", api.api_key);
         }

@@ -86,11 +86,12 @@ pub(super) async fn about_the_cluster(to: &mut Survey) {
     to.ask(|_| CreateAclsRequest { creations: one() }).await;
     to.ask(|_| DeleteAclsRequest { filters: one() }).await;
     to.ask(|_| with!(AlterClientQuotasRequest, entries: one())).await;
+    to.ask(|_| with!(AlterUserScramCredentialsRequest, deletions: one())).await;
     macro_rules! empty { ($($request:ident),*) => { $(to.ask(|_| $request::default()).await;)* } }
     empty!(
         ListConfigResourcesRequest, AlterPartitionReassignmentsRequest, ListPartitionReassignmentsRequest, UpdateFeaturesRequest,
         DescribeQuorumRequest, AddRaftVoterRequest, RemoveRaftVoterRequest, DescribeAclsRequest, DescribeClientQuotasRequest,
         PartitionTrafficRequest, QuorumMessageRequest, BrokerRegistrationRequest, BrokerHeartbeatRequest, AlterPartitionRequest,
-        AllocateProducerIdsRequest, EnvelopeRequest
+        AllocateProducerIdsRequest, EnvelopeRequest, DescribeUserScramCredentialsRequest
     );
 }
