@@ -1,4 +1,4 @@
-//! The admin port: probes, metrics, and what an operator asks ([`crate::safety`]).
+//! The admin port: probes, metrics, and what an operator asks ([`crate::safety`]). Only the last needs a login.
 //!
 //! | path | 200 means |
 //! |---|---|
@@ -64,11 +64,13 @@ impl Readiness {
 pub(crate) async fn serve(
     listener: TcpListener,
     connections: usize,
+    access: Option<safety::Access>,
     readiness: Arc<Readiness>,
     metrics: Arc<Metrics>,
     shutdown: CancellationToken,
 ) {
-    let safety = safety::router(Arc::clone(&readiness));
+    let https = access.as_ref().map(|access| access.https.clone());
+    let safety = safety::router(Arc::clone(&readiness), access);
     let ready = || async move {
         match readiness.missing() {
             None => (StatusCode::OK, "ok"),
@@ -81,7 +83,10 @@ pub(crate) async fn serve(
         .route("/metrics", get(encode_metrics).with_state(metrics))
         .merge(safety);
     let limits = Limits { connections, request_timeout: REQUEST_TIMEOUT };
-    http_server::serve(listener, router, limits, shutdown).await;
+    match https {
+        Some(https) => https.serve(listener, router, limits, shutdown).await,
+        None => http_server::serve(listener, router, limits, shutdown).await,
+    }
 }
 
 async fn encode_metrics(State(metrics): State<Arc<Metrics>>) -> Response {

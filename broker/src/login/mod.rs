@@ -5,6 +5,7 @@
 //! | [`machine`] | where one connection is in its login, and which request may come next |
 //! | [`frames`], [`turn`] | from frames to that machine, and back |
 //! | [`accounts`] | the users, tokens and keys that this node knows |
+//! | [`password`] | a password that comes over HTTP |
 //! | [`settings`], [`oauth`], [`jaas_file`] | what a listener is configured with |
 //! | [`key_source`] | an identity provider's keys |
 //! | [`audit`] | the log and the count of logins |
@@ -20,6 +21,7 @@ pub(crate) mod jaas_file;
 mod key_source;
 mod machine;
 mod oauth;
+mod password;
 mod settings;
 mod turn;
 
@@ -32,6 +34,7 @@ use security::token::TokenKey;
 
 pub(crate) use frames::intercept;
 pub(crate) use machine::Login;
+pub(crate) use password::is_password_of;
 use settings::{ListenerLogin, Settings};
 
 use crate::config::{Configs, PropertiesError};

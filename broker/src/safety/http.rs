@@ -10,6 +10,7 @@ use axum::routing::{get, post};
 use axum::{Json, Router};
 use serde::{Deserialize, Serialize};
 
+use super::access::{Access, admit};
 use super::actions::{self, ActionError};
 use super::answers::Message;
 use super::questions::{self, NotActive};
@@ -29,8 +30,8 @@ const MAX_REPLICAS: usize = 1_000;
 type Ready = State<Arc<Readiness>>;
 
 /// The paths of this module.
-pub(crate) fn router(readiness: Arc<Readiness>) -> Router {
-    Router::new()
+pub(crate) fn router(readiness: Arc<Readiness>, access: Option<Access>) -> Router {
+    let routes = Router::new()
         .route("/safety/restart", get(restart))
         .route("/safety/replicas", get(replicas))
         .route("/safety/quorum", get(quorum))
@@ -43,7 +44,9 @@ pub(crate) fn router(readiness: Arc<Readiness>) -> Router {
         .route("/safety/stop-moves", post(stop_moves))
         .route("/safety/unregister", post(unregister))
         .layer(middleware::from_fn_with_state(Arc::clone(&readiness), say_who_answers))
-        .with_state(readiness)
+        .with_state(Arc::clone(&readiness));
+    let Some(access) = access else { return routes };
+    routes.route_layer(middleware::from_fn_with_state((Arc::new(access), readiness), admit))
 }
 
 /// Adds to each answer which cluster it is about, and how much this node knows of its metadata: whoever asks may know more, and
@@ -93,11 +96,11 @@ impl Named {
     }
 }
 
-fn message(status: StatusCode, message: String, controller: Option<i32>) -> Response {
+pub(super) fn message(status: StatusCode, message: String, controller: Option<i32>) -> Response {
     (status, Json(Message { message, controller })).into_response()
 }
 
-fn not_active(controller: Option<i32>) -> Response {
+pub(super) fn not_active(controller: Option<i32>) -> Response {
     let text = "this node is not the active controller, or could not be sure of it";
     message(StatusCode::SERVICE_UNAVAILABLE, text.to_owned(), controller)
 }

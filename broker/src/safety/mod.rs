@@ -25,6 +25,7 @@
 //! | file | what |
 //! |---|---|
 //! | [`http`] | paths, queries, status codes |
+//! | [`access`] | who may ask and act |
 //! | [`answers`] | the JSON |
 //! | [`questions`], [`actions`] | what is behind each path |
 //! | [`bandwidth`] | the limit of what moves take |
@@ -32,6 +33,7 @@
 //! | [`minimum`] | on how many copies a topic acknowledges that gets more or fewer |
 //! | [`survey`] | bytes of partitions, traffic and room on disks, from the brokers that have them |
 
+mod access;
 mod actions;
 mod answers;
 mod bandwidth;
@@ -41,4 +43,5 @@ mod minimum;
 mod questions;
 mod survey;
 
+pub(crate) use access::Access;
 pub(crate) use http::router;

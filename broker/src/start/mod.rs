@@ -28,7 +28,7 @@ use crate::cluster::isr::IsrToController;
 use crate::cluster::voters::StaticVoters;
 use crate::cluster::{Lifecycle, Roles, bootstrap, duties, watchdog};
 use crate::compaction;
-use crate::config::Configs;
+use crate::config::{Configs, PropertiesError};
 use crate::context::Broker;
 use crate::descriptors;
 use crate::handle::BrokerHandle;
@@ -76,11 +76,14 @@ impl Broker {
         let metrics = Arc::new(Metrics::new());
         let mut admin_addr = None;
         if let Some(wanted) = config.admin_listen {
+            let access = crate::safety::Access::of(listeners.primary())
+                .map_err(|error| PropertiesError(vec![format!("the admin port: {error}")]))?;
             let admin = listener::bind(wanted).await?;
             admin_addr = admin.local_addr().ok();
             tasks.spawn(admin::serve(
                 admin,
                 descriptors::admin_connections(descriptors),
+                access,
                 Arc::clone(&readiness),
                 Arc::clone(&metrics),
                 shutdown.clone(),

@@ -1,6 +1,6 @@
 //! Where the REST API listens, and the URL at which others reach it.
 //!
-//! A listener without a host is on 127.0.0.1, not on every interface as in Kafka: the API has no authentication.
+//! A listener without a host is on 127.0.0.1, not on every interface as in Kafka: by default the API is open.
 
 use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
 
@@ -16,7 +16,8 @@ const DEFAULT_PORT: u16 = 8083;
 const ADVERTISED_HOST: &str = "rest.advertised.host.name";
 const ADVERTISED_PORT: &str = "rest.advertised.port";
 const ADVERTISED_LISTENER: &str = "rest.advertised.listener";
-pub(super) const NO_TLS: &str = "this worker's REST API has no TLS";
+pub(super) const NO_TLS: &str =
+    "the REST API has TLS only with rest.authentication=cluster and listeners.https.ssl.* or ssl.*";
 
 pub(super) struct Rest {
     pub listen: SocketAddr,
@@ -27,16 +28,13 @@ pub(super) struct Rest {
 
 pub(super) fn def() -> ConfigDef {
     let port = || Validator::Range { min: Some(0), max: Some(u16::MAX.into()) };
-    let http = Validator::Custom(|protocol| {
-        if protocol.eq_ignore_ascii_case("http") { Ok(()) } else { Err(NO_TLS.to_owned()) }
-    });
     ConfigDef::new()
         .define(ConfigKey::with_default(LISTENERS, ConfigType::List, ""))
         .define(ConfigKey::optional(HOST, ConfigType::String))
         .define(ConfigKey::optional(PORT, ConfigType::Int).check(port()))
         .define(ConfigKey::optional(ADVERTISED_HOST, ConfigType::String))
         .define(ConfigKey::optional(ADVERTISED_PORT, ConfigType::Int).check(port()))
-        .define(ConfigKey::optional(ADVERTISED_LISTENER, ConfigType::String).check(http))
+        .define(ConfigKey::optional(ADVERTISED_LISTENER, ConfigType::String))
 }
 
 /// Blocks while it looks up host names.
@@ -46,6 +44,10 @@ pub(super) fn read(
     warnings: &mut Vec<ConfigProblem>,
 ) -> Result<Rest, ConfigProblem> {
     let port_of = |key| parsed.int(key).and_then(|port| u16::try_from(port).ok());
+    if let Some(protocol) = parsed.text(ADVERTISED_LISTENER) {
+        check_protocol(parsed, protocol)
+            .map_err(|why| ConfigProblem::invalid(ADVERTISED_LISTENER, why))?;
+    }
     let listeners = all(parsed, LISTENERS)?;
     let (key, (host, port)) = match listeners.as_slice() {
         [] => {
@@ -94,19 +96,26 @@ fn admin_listeners(parsed: &Parsed) -> Result<Option<(String, String)>, ConfigPr
 
 /// The host and port of each listener of a key.
 fn all<'a>(parsed: &'a Parsed, key: &str) -> Result<Vec<(&'a str, u16)>, ConfigProblem> {
-    let listeners = parsed.list(key).iter().map(|listener| host_and_port(listener));
+    let listeners = parsed.list(key).iter().map(|listener| host_and_port(parsed, listener));
     listeners.collect::<Result<_, _>>().map_err(|why| ConfigProblem::invalid(key, why))
 }
 
-fn host_and_port(listener: &str) -> Result<(&str, u16), &'static str> {
+fn host_and_port<'a>(parsed: &Parsed, listener: &'a str) -> Result<(&'a str, u16), &'static str> {
     const FORM: &str = "a listener is http://HOST:PORT";
-    match listener.split_once("://") {
-        Some((protocol, _)) if protocol.eq_ignore_ascii_case("https") => Err(NO_TLS),
-        Some((protocol, address)) if protocol.eq_ignore_ascii_case("http") => {
-            let (host, port) = address.trim_end_matches('/').rsplit_once(':').ok_or(FORM)?;
-            Ok((host, port.parse().map_err(|_| FORM)?))
-        }
-        _ => Err(FORM),
+    let (protocol, address) = listener.split_once("://").ok_or(FORM)?;
+    check_protocol(parsed, protocol)?;
+    let (host, port) = address.trim_end_matches('/').rsplit_once(':').ok_or(FORM)?;
+    Ok((host, port.parse().map_err(|_| FORM)?))
+}
+
+/// A protected port has TLS whichever protocol the file names.
+fn check_protocol(parsed: &Parsed, protocol: &str) -> Result<(), &'static str> {
+    let authentication = parsed.text(http_login::AUTHENTICATION).unwrap_or_default();
+    match protocol.to_ascii_lowercase().as_str() {
+        "http" => Ok(()),
+        "https" if authentication.eq_ignore_ascii_case("cluster") => Ok(()),
+        "https" => Err(NO_TLS),
+        _ => Err("the protocol is http or https"),
     }
 }
 

@@ -39,6 +39,14 @@ fn the_cluster_the_group_and_the_topics_are_the_files() {
 }
 
 #[test]
+fn an_https_listener_needs_the_clusters_logins() {
+    let lines = "listeners=https://127.0.0.1:1\nrest.advertised.listener=HTTPS";
+    assert!(distributed(lines).unwrap_err().contains("rest.authentication=cluster"));
+    let worker = distributed(&format!("{lines}\nrest.authentication=cluster")).unwrap();
+    assert_eq!((worker.config.rest_listen.port(), worker.warnings), (1, vec![]));
+}
+
+#[test]
 fn a_listener_without_a_host_is_for_this_machine_alone() {
     for (lines, listen, advertised) in [
         ("", "127.0.0.1:8083", "http://127.0.0.1:8083"),

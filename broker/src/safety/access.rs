@@ -1,0 +1,101 @@
+//! Who may use `/safety/` once the inter-broker listener has TLS: Describe on the cluster to ask, Alter to act.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::{Request, State};
+use axum::http::Method;
+use axum::http::request::Parts;
+use axum::middleware::Next;
+use axum::response::Response;
+use http_server::Https;
+use http_server::login::{Credentials, Denied, LIFETIME, Logins, User};
+use security::Principal;
+use security::acl::{CLUSTER, Operation, ResourceType};
+use transport::SettingsError;
+
+use super::http::{message, not_active};
+use crate::admin::Readiness;
+use crate::context::Broker;
+use crate::listener::Listener;
+use crate::login::is_password_of;
+use crate::session::{Identity, Proof};
+
+/// The TLS and the logins of the admin port.
+#[derive(Debug)]
+pub(crate) struct Access {
+    pub(crate) https: Https,
+    logins: Logins,
+    /// The listener serves clients without TLS as `User:ANONYMOUS`, and so does the port.
+    allows_anonymous: bool,
+}
+
+impl Access {
+    /// With the settings of the inter-broker listener; `None` if that has no TLS.
+    pub(crate) fn of(listener: &Listener) -> Result<Option<Access>, SettingsError> {
+        if !listener.protocol.has_tls() {
+            return Ok(None);
+        }
+        let is = |key: &str, value: &str| {
+            listener
+                .properties
+                .get(key)
+                .is_some_and(|given| given.trim().eq_ignore_ascii_case(value))
+        };
+        // On a listener with SASL, a certificate is no login.
+        let has_sasl = listener.protocol.has_sasl();
+        Ok(Some(Access {
+            https: Https::new(&listener.properties, !has_sasl)?,
+            logins: Logins::default(),
+            allows_anonymous: !has_sasl && is("ssl.allow.plaintext", "true"),
+        }))
+    }
+
+    async fn check(&self, broker: &Arc<Broker>, request: &Parts) -> Result<(), Denied> {
+        let verify = |credentials| verify(Arc::clone(broker), credentials);
+        let (user, proof) = match self.logins.user(request, verify).await {
+            Err(denied @ (Denied::NotEncrypted | Denied::NoLogin)) if self.allows_anonymous => {
+                (User::anonymous(request).ok_or(denied)?, Proof::Nothing)
+            }
+            user => (user?, Proof::Credentials),
+        };
+        let (listener, peer) = (broker.listeners.primary(), SocketAddr::new(user.address, 0));
+        let anonymous = Identity::anonymous(listener.name.clone(), listener.protocol, peer);
+        let identity = Identity { principal: user.principal.clone(), proof, ..anonymous };
+        let operation = match request.method {
+            Method::GET | Method::HEAD => Operation::Describe,
+            _ => Operation::Alter,
+        };
+        if broker.allows(&identity, operation, ResourceType::Cluster, CLUSTER) {
+            return Ok(());
+        }
+        Err(Denied::lacks(&user, operation, ResourceType::Cluster, CLUSTER))
+    }
+}
+
+async fn verify(
+    broker: Arc<Broker>,
+    credentials: Credentials,
+) -> Result<(Principal, Duration), Denied> {
+    let Credentials::Basic { user, password } = credentials else { return Err(Denied::WrongLogin) };
+    let principal = Principal::user(&user);
+    match tokio::task::spawn_blocking(move || is_password_of(&broker, &user, &password)).await {
+        Ok(true) => Ok((principal, LIFETIME)),
+        Ok(false) | Err(_) => Err(Denied::WrongLogin),
+    }
+}
+
+/// Lets a request pass whose sender has the right for it. Users and ACLs are known once the broker serves.
+pub(super) async fn admit(
+    State((access, readiness)): State<(Arc<Access>, Arc<Readiness>)>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let Some(broker) = readiness.broker() else { return not_active(None) };
+    let (parts, body) = request.into_parts();
+    match access.check(&broker, &parts).await {
+        Ok(()) => next.run(Request::from_parts(parts, body)).await,
+        Err(denied) => denied.respond(|status, text| message(status, text, None)),
+    }
+}
