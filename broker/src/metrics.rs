@@ -9,6 +9,8 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use protocol::{ApiKey, ErrorCode};
 
+use crate::connection::ConnectionMetrics;
+
 use crate::quotas::QuotaMetrics;
 
 /// Highest API key whose requests are counted on their own.
@@ -42,6 +44,7 @@ pub(crate) struct Metrics {
     /// Requests that closed their connection because they could not be read or served.
     pub(crate) bad_requests: Counter<u64, AtomicU64>,
     pub(crate) connections: Gauge<i64, AtomicI64>,
+    pub(crate) network: ConnectionMetrics,
     /// Bytes of record batches appended and fetched by clients.
     pub(crate) bytes_in: Counter<u64, AtomicU64>,
     pub(crate) bytes_out: Counter<u64, AtomicU64>,
@@ -95,6 +98,7 @@ impl Metrics {
         );
         let connections = Gauge::default();
         registry.register("connections", "Client connections now open", connections.clone());
+        let network = ConnectionMetrics::registered(&mut registry);
         let (bytes_in, bytes_out, records_in) =
             (Counter::default(), Counter::default(), Counter::default());
         registry.register("bytes_in", "Bytes of record batches appended", bytes_in.clone());
@@ -180,6 +184,7 @@ impl Metrics {
             bad_requests,
             denials,
             connections,
+            network,
             bytes_in,
             bytes_out,
             records_in,

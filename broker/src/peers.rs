@@ -9,6 +9,7 @@
 //! | no connection can be made | the call fails; the next one waits a backoff that doubles up to [`MAX_BACKOFF`] |
 //! | an answer does not come in time | the connection is closed: what is behind it would wait as well |
 //! | a frame is malformed or too long | the connection is closed |
+//! | the session of a login is near its end (KIP-368) | the next call makes a new connection; the old one ends with its last answer |
 //! | the peer's address changes | its connections are dropped; the next call goes to the new one |
 //! | the metadata does not say yet that the peer has moved | the quorum's messages look for it elsewhere ([`quorum::places`]) |
 
@@ -16,7 +17,9 @@ mod addresses;
 mod channel;
 mod connecting;
 mod error;
+mod exchange;
 mod link;
+mod security;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -27,6 +30,7 @@ use protocol::{Request, Str};
 use quorum::places::{Address, Places};
 use tokio::time::Instant;
 
+pub(crate) use self::security::LinkSecurity;
 pub(crate) use channel::Channel;
 pub(crate) use error::PeerError;
 
@@ -45,6 +49,7 @@ pub(crate) struct PeerSettings {
     pub(crate) max_frame_bytes: usize,
     /// Longest wait for a connection.
     pub(crate) connect_timeout: Duration,
+    pub(crate) security: LinkSecurity,
 }
 
 /// The other brokers, as far as requests to them go. Shared by all who have something to ask.

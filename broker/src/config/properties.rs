@@ -10,8 +10,14 @@ use super::schema::check_served;
 use super::table::{broker_config, broker_configs};
 use super::without_effect;
 
-/// The configs that begin so may differ from listener to listener.
-const OF_LISTENERS: &[&str] = &["ssl.", "sasl.", "connections.max.reauth.ms"];
+/// These configs, and those that begin with one that ends with a dot, may differ from listener to listener.
+const OF_LISTENERS: &[&str] = &[
+    "ssl.",
+    "sasl.",
+    "connections.max.reauth.ms",
+    "max.connections",
+    "max.connection.creation.rate",
+];
 
 /// What is wrong with a broker's properties: every fault, not only the first.
 #[derive(Debug, Error, Clone, PartialEq, Eq)]
@@ -53,7 +59,10 @@ fn why_ignored(
         return None;
     }
     let reason = without_effect::of_broker(config);
-    let is_general = of_listener && !OF_LISTENERS.iter().any(|start| config.starts_with(start));
+    let is_general = of_listener
+        && !OF_LISTENERS
+            .iter()
+            .any(|start| config == *start || (start.ends_with('.') && config.starts_with(start)));
     reason.or(is_general.then_some("It holds for all listeners: set it without a listener's name."))
 }
 
@@ -87,9 +96,9 @@ mod tests {
         assert!(!ignored("num.network.threads", "3"));
         assert!(ignored("num.network.threads", "4"));
         assert!(!ignored("ssl.client.auth", "none"));
-        assert!(ignored("listener.name.a.ssl.client.auth", "required"));
+        assert!(!ignored("listener.name.a.ssl.client.auth", "required"));
         assert!(!ignored("max.connections", "10"));
-        assert!(ignored("listener.name.a.max.connections", "10"), "it would not hold");
+        assert!(ignored("listener.name.a.max.connections.per.ip", "10"), "it would not hold");
         assert!(ignored("rsm.config.bucket", "b"));
     }
 }

@@ -11,11 +11,8 @@ pub(super) struct Group {
 #[rustfmt::skip]
 pub(super) const GROUPS: &[Group] = &[
     Group {
-        reason: "There is no TLS, authentication or authorization yet: the broker serves everybody who reaches its port, in plain text.",
-        keys: &[
-            "ssl.", "sasl.", "delegation.", "connection.failed.authentication.delay.ms", "connections.max.reauth.ms",
-            "listener.security.protocol.map", "principal.builder.class", "security.",
-        ],
+        reason: "It is for Kerberos, or for a part of Java's TLS or SASL that this broker does not have. The type of a store is seen from its content.",
+        keys: &["ssl.", "sasl.", "security."],
     },
     Group {
         reason: "The id is that of --node-id or node.id.",
@@ -127,7 +124,7 @@ mod tests {
             assert!(keys.iter().any(|key| reason(key) == group.reason), "{}", group.reason);
         }
         assert_eq!(reason("num.io.threads"), OTHERWISE);
-        assert_eq!(of_broker("ssl.client.auth"), Some(GROUPS[0].reason));
+        assert_eq!(of_broker("ssl.provider"), Some(GROUPS[0].reason));
         assert_eq!(of_topic("retention.ms"), None);
     }
 }

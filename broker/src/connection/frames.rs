@@ -1,25 +1,42 @@
 //! Cuts frames out of the byte stream.
+//!
+//! There is no buffer while nothing arrives. A new one is as large as what the peer has sent before suggests, so a steady stream of large
+//! frames is read without copying, and a length alone, which anybody can send, takes little memory.
+
+use std::io;
+use std::pin::Pin;
+use std::task::{Context, Poll};
 
 use bytes::{Buf, Bytes, BytesMut};
+use protocol::frame::LENGTH_BYTES;
+use tokio::io::AsyncRead;
 
 use super::CloseReason;
 
-/// Room that is made for a read when the length of the next frame is not known yet.
-const MIN_READ_BYTES: usize = 16 * 1024;
-
-/// Bytes of the length in front of a frame.
-const LENGTH_BYTES: usize = 4;
+/// Room for a read when the length of the next frame is not known: at least, and at most.
+const MIN_READ_BYTES: usize = 2 * 1024;
+const MAX_READ_BYTES: usize = 64 * 1024;
+/// Room behind a frame: a read that does not fill its buffer shows that the socket is empty, which saves a system call.
+const SLACK_BYTES: usize = 64;
+/// A buffer up to this size is a connection's own; a larger one comes out of the [`super::budget::Budget`].
+pub(super) const SMALL_BYTES: usize = MAX_READ_BYTES + SLACK_BYTES;
+/// Room for a frame of which nothing but the length has come: for a new peer, and at most.
+const MIN_TRUSTED_BYTES: usize = 16 * 1024;
+const MAX_TRUSTED_BYTES: usize = 16 * 1024 * 1024;
 
 /// The bytes that were read and not yet handled.
 #[derive(Debug)]
 pub(crate) struct Frames {
     buffer: BytesMut,
-    max_frame_bytes: usize,
+    pub(super) max_frame_bytes: usize,
+    /// What reads have brought lately.
+    usual_read: usize,
+    largest_frame: usize,
 }
 
 impl Frames {
     pub(crate) fn new(max_frame_bytes: usize) -> Self {
-        Self { buffer: BytesMut::new(), max_frame_bytes }
+        Self { buffer: BytesMut::new(), max_frame_bytes, usual_read: 0, largest_frame: 0 }
     }
 
     /// The next complete frame without its length: a view into what was read, not a copy.
@@ -29,7 +46,13 @@ impl Frames {
             return Ok(None);
         }
         self.buffer.advance(LENGTH_BYTES);
-        Ok(Some(self.buffer.split_to(len).freeze()))
+        let frame = self.buffer.split_to(len).freeze();
+        self.largest_frame = self.largest_frame.max(len);
+        if len > MAX_READ_BYTES {
+            // The few bytes behind it must not keep its memory; and what is read before the next length is known is copied.
+            (self.buffer, self.usual_read) = (BytesMut::from(&self.buffer[..]), 0);
+        }
+        Ok(Some(frame))
     }
 
     /// The length of the frame at the front, once it is there and if it is allowed.
@@ -42,61 +65,61 @@ impl Frames {
         }
     }
 
-    /// Bytes that the frame at the front needs in all, or what is read at least.
-    pub(crate) fn wanted(&self) -> usize {
-        match self.next_len() {
-            Ok(Some(len)) => (LENGTH_BYTES + len).max(MIN_READ_BYTES),
-            _ => MIN_READ_BYTES,
+    /// Whether [`Frames::next`] would give a frame or an error.
+    pub(super) fn has_next(&self) -> bool {
+        self.next_len().map_or(true, |len| len.is_some() && self.unfinished().is_none())
+    }
+
+    /// The bytes in all of the frame at the front, if some of them are missing.
+    pub(super) fn unfinished(&self) -> Option<usize> {
+        let total = LENGTH_BYTES + self.next_len().ok()??;
+        (total > self.buffer.len()).then_some(total)
+    }
+
+    /// The size of the buffer for the next read; more than [`Frames::buffered`].
+    pub(crate) fn wanted_capacity(&self) -> usize {
+        let (len, capacity) = (self.buffer.len(), self.buffer.capacity());
+        let read = (2 * self.usual_read).clamp(MIN_READ_BYTES, MAX_READ_BYTES);
+        let Some(total) = self.unfinished() else {
+            return if capacity - len >= read / 2 { capacity } else { len + read };
+        };
+        let trusted = (2 * self.largest_frame).clamp(MIN_TRUSTED_BYTES, MAX_TRUSTED_BYTES);
+        let trusted = trusted.max(2 * len);
+        if total <= capacity || (total > trusted && capacity > len) {
+            capacity
+        } else if total <= trusted {
+            (total + SLACK_BYTES).max(read)
+        } else {
+            trusted
         }
     }
 
-    /// The buffer with room for the rest of the frame at the front. The room grows with what has
-    /// arrived: a length alone, which anybody can send, must not reserve memory.
-    pub(crate) fn space(&mut self) -> &mut BytesMut {
-        let missing = self.wanted().saturating_sub(self.buffer.len());
-        let trusted = self.buffer.len().max(MIN_READ_BYTES);
-        self.buffer.reserve(missing.min(trusted).max(1));
-        &mut self.buffer
+    /// Reads into a buffer of this size, which is more than [`Frames::buffered`]. 0 bytes: the peer has closed the connection.
+    pub(crate) fn poll_read(
+        &mut self,
+        cx: &mut Context<'_>,
+        stream: &mut (impl AsyncRead + Unpin),
+        capacity: usize,
+    ) -> Poll<io::Result<usize>> {
+        if capacity > self.buffer.capacity() {
+            let mut larger = BytesMut::with_capacity(capacity);
+            larger.extend_from_slice(&self.buffer);
+            self.buffer = larger;
+        }
+        let read = tokio_util::io::poll_read_buf(Pin::new(stream), cx, &mut self.buffer);
+        match read {
+            Poll::Ready(Ok(count)) => self.usual_read = count.max(self.usual_read / 2),
+            Poll::Pending if self.buffer.is_empty() => self.buffer = BytesMut::new(),
+            _ => {}
+        }
+        read
     }
 
     /// Bytes read and not handled.
-    pub(crate) fn buffered(&self) -> usize {
+    pub(super) fn buffered(&self) -> usize {
         self.buffer.len()
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn frames(bytes: &[u8]) -> Frames {
-        let mut frames = Frames::new(100);
-        frames.space().extend_from_slice(bytes);
-        frames
-    }
-
-    #[test]
-    fn frames_are_cut_at_their_lengths() {
-        let mut frames = frames(b"\0\0\0\x02ab\0\0\0\x01c\0\0\0\x05de");
-        assert_eq!(frames.next().unwrap().unwrap(), "ab");
-        assert_eq!(frames.next().unwrap().unwrap(), "c");
-        assert!(frames.next().unwrap().is_none());
-        frames.space().extend_from_slice(b"fgh");
-        assert_eq!(frames.next().unwrap().unwrap(), "defgh");
-        assert_eq!(frames.buffered(), 0);
-    }
-
-    #[test]
-    fn lengths_out_of_range_are_refused() {
-        for bytes in [b"\xff\xff\xff\xff", b"\x00\x00\x00\x65", b"\x7f\xff\xff\xff"] {
-            assert!(matches!(frames(bytes).next(), Err(CloseReason::FrameLength { .. })));
-        }
-    }
-
-    #[test]
-    fn a_length_alone_reserves_little() {
-        let mut frames = Frames::new(usize::MAX);
-        frames.space().extend_from_slice(b"\x7f\xff\xff\xff");
-        assert!(frames.space().capacity() <= 4 * MIN_READ_BYTES);
-    }
-}
+mod tests;

@@ -17,194 +17,91 @@
 //! Requests are handled one at a time and answered in order, as in Kafka, except that produce requests may overlap
 //! while they wait for the disk or the replicas: the log already fixed their order when they were handled.
 //!
-//! * [`frames`]: cuts frames out of the byte stream.
-//! * [`output`]: writes segments, by `writev` and `sendfile`.
-//! * [`reply`]: what the service says to a frame.
+//! | module | what |
+//! |---|---|
+//! | [`task`] | the steps: handle, write, read |
+//! | [`frames`], [`input`], [`budget`] | cuts frames out of the byte stream, in limited memory |
+//! | [`reply`], [`replies`] | what the service says to a frame, and the order of that |
+//! | [`output`], [`encrypted`] | writes segments: by `writev` and `sendfile`, or through TLS |
+//! | [`deadlines`] | when a client has taken too long |
 //!
-//! Invariants: responses leave in the order of their requests; memory is bounded by
-//! [`MAX_PENDING_REPLIES`] and by the frame limit; a bad frame closes this connection and nothing else.
+//! Invariants: responses leave in the order of their requests; an idle connection has no buffer; what a client sends or leaves unread takes
+//! bounded memory for a bounded time; a bad frame closes this connection and nothing else.
 
+mod budget;
+mod deadlines;
+mod encrypted;
 mod frames;
+mod input;
+mod metrics;
 mod output;
+mod replies;
 mod reply;
+mod task;
 
-use std::collections::VecDeque;
 use std::future::poll_fn;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
-use std::task::Poll;
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use tokio::io::AsyncReadExt;
-use tokio::net::TcpStream;
-use tokio::time::{Instant, MissedTickBehavior};
+use tokio::time::Sleep;
 use tokio_util::sync::CancellationToken;
 
-use crate::session::Session;
-
+pub(crate) use budget::Budget;
 pub(crate) use frames::Frames;
-use output::Output;
-use reply::Pending;
+pub(crate) use metrics::ConnectionMetrics;
 pub(crate) use reply::{CloseReason, Reply, Service};
-
-/// Replies that a connection may owe before it stops reading. Kafka's clients keep 5 in flight, librdkafka up to
-/// 1,000; what is above waits in the socket.
-const MAX_PENDING_REPLIES: usize = 128;
-
-/// Bytes that are read ahead while a request is being handled, so that a client's departure is seen.
-const READ_AHEAD_BYTES: usize = 64 * 1024;
-
-/// How often a connection looks at least whether it has been idle for too long.
-const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(30);
-/// And at most.
-const MIN_IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
+pub(crate) use task::Connection;
 
 /// Limits of a connection, from the broker's configuration.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(crate) struct Limits {
     /// Longest request frame in bytes (`socket.request.max.bytes`).
     pub(crate) max_frame_bytes: usize,
+    /// The same before the client has logged in (`sasl.server.max.receive.size`).
+    pub(crate) max_login_frame_bytes: usize,
     /// A connection without traffic for this long is closed (`connections.max.idle.ms`).
     pub(crate) max_idle: Duration,
+    /// Shared by all connections of the broker.
+    pub(crate) budget: Arc<Budget>,
+    /// Other nodes connect to this listener.
+    pub(crate) is_among_nodes: bool,
 }
 
-/// Serves a connection until it ends; the reason is for the log.
-pub(crate) async fn serve<S: Service>(
-    mut stream: TcpStream,
-    mut session: Session,
-    service: &Arc<S>,
-    limits: Limits,
-    shutdown: &CancellationToken,
-) -> CloseReason {
-    let mut frames = Frames::new(limits.max_frame_bytes);
-    let mut pending: VecDeque<Pending> = VecDeque::new();
-    let mut output = Output::default();
-    let mut last_activity = Instant::now();
-    let idle_interval = limits.max_idle.clamp(MIN_IDLE_CHECK_INTERVAL, IDLE_CHECK_INTERVAL);
-    let mut idle_check = tokio::time::interval(idle_interval);
-    idle_check.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut ended_by_client = false;
-    let mut stopping = false;
+impl<S: Service> Connection<'_, S> {
+    /// Serves the connection until it ends, or `close` is cancelled; the reason is for the log.
+    pub(crate) async fn run(&mut self, close: &CancellationToken) -> CloseReason {
+        let mut timer = pin!(tokio::time::sleep(Duration::MAX));
+        let mut closed = pin!(close.cancelled());
+        poll_fn(|cx| {
+            if closed.as_mut().poll(cx).is_ready() {
+                self.close(CloseReason::Shutdown);
+            }
+            let reason = ready!(self.poll_until_end(cx, timer.as_mut()));
+            self.finish(cx);
+            Poll::Ready(reason)
+        })
+        .await
+    }
 
-    loop {
-        if stopping && output.is_empty() && !pending.iter().any(Pending::is_waiting) {
-            return CloseReason::Shutdown;
-        }
-        let handled = if stopping {
-            Ok(())
-        } else {
-            handle_frames(&mut frames, &mut pending, service, &mut session).await
-        };
-        if let Err(reason) = handled {
-            // What was answered before the bad frame still belongs to the client.
-            drain_ready(&mut pending, &mut output);
-            output.write(&stream).ok();
-            return reason;
-        }
-        drain_ready(&mut pending, &mut output);
-        if let Err(error) = output.write(&stream) {
-            return CloseReason::Io(error);
-        }
-        if ended_by_client && pending.is_empty() && output.is_empty() {
-            return CloseReason::ByClient;
-        }
-
-        let may_read =
-            !ended_by_client && !stopping && frames.buffered() < read_limit(&pending, &frames);
-        let (mut read_half, write_half) = stream.split();
-        tokio::select! {
-            biased;
-            reply = next_reply(&mut pending), if !pending.is_empty() => {
-                match reply {
-                    Ok(segments) => {
-                        output.push(segments);
-                        last_activity = Instant::now();
-                    }
-                    Err(reason) => return reason,
-                }
+    fn poll_until_end(
+        &mut self,
+        cx: &mut Context<'_>,
+        mut timer: Pin<&mut Sleep>,
+    ) -> Poll<CloseReason> {
+        loop {
+            let next = match ready!(self.poll_work(cx)) {
+                Ok(next) => next,
+                Err(reason) => return Poll::Ready(reason),
+            };
+            // A timer that is too early stays: moving it for each request would cost more than a needless wake-up.
+            if next < timer.deadline() || timer.is_elapsed() {
+                timer.as_mut().reset(next);
             }
-            writable = write_half.writable(), if !output.is_empty() => {
-                match writable {
-                    Ok(()) => last_activity = Instant::now(),
-                    Err(error) => return CloseReason::Io(error),
-                }
-            }
-            read = read_half.read_buf(frames.space()), if may_read => {
-                match read {
-                    Ok(0) => ended_by_client = true,
-                    Ok(_) => last_activity = Instant::now(),
-                    Err(error) => return CloseReason::Io(error),
-                }
-            }
-            _ = idle_check.tick() => {
-                if pending.is_empty() && last_activity.elapsed() > limits.max_idle {
-                    return CloseReason::Idle;
-                }
-            }
-            // What was appended is acknowledged before the end: a producer that is left without an answer must ask
-            // again, and a restarted broker remembers only its last batch. Long polls are cut short.
-            () = shutdown.cancelled(), if !stopping => stopping = true,
-        }
-        // A client that has gone will never take what a long poll might still bring.
-        if ended_by_client && output.is_empty() && pending.iter().all(Pending::is_exclusive) {
-            return CloseReason::ByClient;
+            ready!(timer.as_mut().poll(cx));
         }
     }
-}
-
-/// How many bytes may be buffered before reading stops.
-fn read_limit(pending: &VecDeque<Pending>, frames: &Frames) -> usize {
-    if is_blocked(pending) { READ_AHEAD_BYTES } else { frames.wanted() }
-}
-
-/// True while no further frame may be handled.
-fn is_blocked(pending: &VecDeque<Pending>) -> bool {
-    pending.len() >= MAX_PENDING_REPLIES || pending.back().is_some_and(Pending::is_exclusive)
-}
-
-/// Handles every complete frame that may be handled now.
-async fn handle_frames<S: Service>(
-    frames: &mut Frames,
-    pending: &mut VecDeque<Pending>,
-    service: &Arc<S>,
-    session: &mut Session,
-) -> Result<(), CloseReason> {
-    while !is_blocked(pending) {
-        let Some(frame) = frames.next()? else { break };
-        match service.call(session, frame) {
-            Reply::Now(segments) => pending.push_back(Pending::Ready(segments)),
-            Reply::Nothing => {}
-            Reply::Later(future) => pending.push_back(Pending::Waiting(future)),
-            Reply::Exclusive(future) => pending.push_back(Pending::Exclusive(future)),
-            Reply::Close(reason) => return Err(reason),
-        }
-        // A client that always has another frame ready must not keep a worker to itself.
-        tokio::task::consume_budget().await;
-    }
-    Ok(())
-}
-
-/// Moves the replies at the head that are ready to the output.
-fn drain_ready(pending: &mut VecDeque<Pending>, output: &mut Output) {
-    while let Some(Pending::Ready(_)) = pending.front() {
-        if let Some(Pending::Ready(segments)) = pending.pop_front() {
-            output.push(segments);
-        }
-    }
-}
-
-/// Waits for the reply at the head. Replies behind it that wait for the disk make progress as well, because the
-/// flusher, not this task, does the work; only the head needs to be polled.
-async fn next_reply(
-    pending: &mut VecDeque<Pending>,
-) -> Result<Vec<protocol::Segment>, CloseReason> {
-    let reply = poll_fn(|cx| match pending.front_mut() {
-        Some(Pending::Ready(segments)) => Poll::Ready(Ok(std::mem::take(segments))),
-        Some(Pending::Waiting(future) | Pending::Exclusive(future)) => future.as_mut().poll(cx),
-        None => Poll::Pending,
-    })
-    .await;
-    pending.pop_front();
-    reply
 }
 
 #[cfg(test)]

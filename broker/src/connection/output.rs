@@ -1,61 +1,99 @@
-//! Writes responses: runs of bytes by `writev`, file ranges by `sendfile`.
+//! Writes responses: runs of bytes by `writev`, file ranges by `sendfile`; with TLS by [`super::encrypted`].
 
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind, IoSlice};
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
 
 use bytes::Buf;
 use protocol::{FileSlice, Segment};
-use tokio::io::Interest;
+use tokio::io::{AsyncWrite, Interest};
 use tokio::net::TcpStream;
+use transport::Stream;
+
+use super::encrypted;
 
 /// Pieces of memory that one `writev` takes. Linux allows 1,024; a response seldom has more than a few.
-const MAX_SLICES: usize = 64;
+pub(super) const MAX_SLICES: usize = 64;
 
 /// Longest range that one `sendfile` is asked for, so that one reader does not hold a worker for long.
 const MAX_SENDFILE_BYTES: usize = 1024 * 1024;
 
+/// Segments for which a connection keeps room while it has nothing to write.
+const KEPT_SEGMENTS: usize = 16;
+
 /// What has to be written, in order.
 #[derive(Debug, Default)]
 pub(super) struct Output {
+    /// None of them is empty.
     segments: VecDeque<Segment>,
+    bytes: usize,
+    /// TLS may hold bytes that the socket has not taken.
+    needs_flush: bool,
 }
 
 impl Output {
     pub(super) fn push(&mut self, segments: Vec<Segment>) {
-        self.segments.extend(segments);
+        self.bytes += segments.iter().map(Segment::len).sum::<usize>();
+        self.segments.extend(segments.into_iter().filter(|segment| !segment.is_empty()));
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.segments.is_empty()
+        self.segments.is_empty() && !self.needs_flush
     }
 
-    /// Writes until all is written or the socket takes no more.
-    pub(super) fn write(&mut self, stream: &TcpStream) -> io::Result<()> {
+    /// The bytes that the stream has not taken.
+    pub(super) fn unwritten(&self) -> usize {
+        self.bytes
+    }
+
+    /// Ready when all is written.
+    pub(super) fn poll_write(
+        &mut self,
+        cx: &mut Context<'_>,
+        stream: &mut Stream,
+    ) -> Poll<io::Result<()>> {
+        while !self.segments.is_empty() {
+            let written = match stream.as_plain() {
+                Some(socket) => ready!(self.poll_plain(cx, socket))?,
+                None => {
+                    self.needs_flush = true;
+                    ready!(encrypted::poll_write(cx, stream, &self.segments))?
+                }
+            };
+            if written == 0 {
+                // The response has promised these bytes; without them the client cannot find the next frame.
+                let why = "the log file ends before the range, or the connection takes no more";
+                return Poll::Ready(Err(io::Error::new(ErrorKind::UnexpectedEof, why)));
+            }
+            self.advance(written);
+        }
+        self.segments.shrink_to(KEPT_SEGMENTS);
+        if self.needs_flush {
+            ready!(Pin::new(stream).poll_flush(cx))?;
+            self.needs_flush = false;
+        }
+        Poll::Ready(Ok(()))
+    }
+
+    fn poll_plain(&self, cx: &mut Context<'_>, socket: &TcpStream) -> Poll<io::Result<usize>> {
         loop {
-            let written = match self.segments.front_mut() {
-                None => return Ok(()),
-                Some(Segment::Bytes(bytes)) if bytes.is_empty() => {
-                    self.segments.pop_front();
-                    continue;
-                }
-                Some(Segment::File(file)) if file.len == 0 => {
-                    self.segments.pop_front();
-                    continue;
-                }
-                Some(Segment::Bytes(_)) => self.write_bytes(stream),
-                Some(Segment::File(file)) => send_file(file, stream),
+            let written = match self.segments.front() {
+                Some(Segment::File(file)) => send_file(file, socket),
+                _ => self.write_bytes(socket),
             };
             match written {
-                Ok(count) => self.advance(count),
-                Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(()),
+                Err(error) if error.kind() == ErrorKind::WouldBlock => {
+                    ready!(socket.poll_write_ready(cx))?;
+                }
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Err(error) => return Err(error),
+                written => return Poll::Ready(written),
             }
         }
     }
 
     /// Writes the run of byte segments at the front.
-    fn write_bytes(&self, stream: &TcpStream) -> io::Result<usize> {
+    fn write_bytes(&self, socket: &TcpStream) -> io::Result<usize> {
         let mut slices = [IoSlice::new(&[]); MAX_SLICES];
         let mut count = 0;
         for segment in self.segments.iter().take(MAX_SLICES) {
@@ -63,46 +101,34 @@ impl Output {
             slices[count] = IoSlice::new(bytes);
             count += 1;
         }
-        stream.try_write_vectored(&slices[..count])
+        socket.try_write_vectored(&slices[..count])
     }
 
     /// Drops what was written.
     fn advance(&mut self, mut written: usize) {
-        while written > 0 {
-            match self.segments.front_mut() {
-                Some(Segment::Bytes(bytes)) => {
-                    let step = written.min(bytes.len());
-                    bytes.advance(step);
-                    written -= step;
-                    if bytes.is_empty() {
-                        self.segments.pop_front();
-                    }
-                }
-                Some(Segment::File(file)) => {
-                    let step = written.min(file.len as usize);
+        self.bytes -= written;
+        while let Some(front) = self.segments.front_mut().filter(|_| written > 0) {
+            let step = written.min(front.len());
+            written -= step;
+            match front {
+                Segment::Bytes(bytes) => bytes.advance(step),
+                Segment::File(file) => {
                     file.position += step as u64;
                     file.len -= step as u32;
-                    written -= step;
-                    if file.len == 0 {
-                        self.segments.pop_front();
-                    }
                 }
-                None => return,
+            }
+            if front.is_empty() {
+                self.segments.pop_front();
             }
         }
     }
 }
 
 /// Sends a part of the range from the page cache to the socket, without a copy through our memory.
-fn send_file(slice: &FileSlice, stream: &TcpStream) -> io::Result<usize> {
+fn send_file(slice: &FileSlice, socket: &TcpStream) -> io::Result<usize> {
     let len = (slice.len as usize).min(MAX_SENDFILE_BYTES);
     let mut position = slice.position;
-    let sent = stream.try_io(Interest::WRITABLE, || {
-        rustix::fs::sendfile(stream, &*slice.file, Some(&mut position), len).map_err(Into::into)
-    })?;
-    if sent == 0 {
-        // The response has promised these bytes; without them the client cannot find the next frame.
-        return Err(io::Error::new(ErrorKind::UnexpectedEof, "the log file ends before the range"));
-    }
-    Ok(sent)
+    socket.try_io(Interest::WRITABLE, || {
+        rustix::fs::sendfile(socket, &*slice.file, Some(&mut position), len).map_err(Into::into)
+    })
 }

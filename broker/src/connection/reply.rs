@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use protocol::{DecodeError, EncodeError, Segment};
+use transport::tls::HandshakeError;
 
 use crate::listener::ConnectionLimits;
 use crate::session::Session;
@@ -65,24 +66,6 @@ impl std::fmt::Debug for Reply {
     }
 }
 
-/// A reply that has not left yet.
-pub(super) enum Pending {
-    Ready(Vec<Segment>),
-    Waiting(ReplyFuture),
-    Exclusive(ReplyFuture),
-}
-
-impl Pending {
-    /// True for a produce that waits for its commit.
-    pub(super) fn is_waiting(&self) -> bool {
-        matches!(self, Self::Waiting(_))
-    }
-
-    pub(super) fn is_exclusive(&self) -> bool {
-        matches!(self, Self::Exclusive(_))
-    }
-}
-
 /// Why a connection ended.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CloseReason {
@@ -92,14 +75,31 @@ pub(crate) enum CloseReason {
     /// Nothing was sent for `connections.max.idle.ms`.
     #[error("idle for too long")]
     Idle,
-    /// The broker is stopping.
-    #[error("the broker is stopping")]
+    /// The broker is stopping, or a client that has not logged in must make room for others.
+    #[error("the broker is stopping, or needs room for other clients that log in")]
     Shutdown,
+    /// Its address opens more connections than its quota allows.
+    #[error("its address is above its connection_creation_rate")]
+    ConnectionQuota,
+    /// There is no TLS session.
+    #[error(transparent)]
+    Handshake(#[from] HandshakeError),
+    /// The handshake and the login have a deadline.
+    #[error("the client has not finished its TLS handshake or its login in time")]
+    NoLogin,
+    /// The rest of a frame does not come.
+    #[error("the client has stopped in the middle of a request")]
+    StalledFrame,
+    /// The socket takes nothing.
+    #[error("the client does not read its responses")]
+    SlowReader,
     /// The socket failed.
     #[error("the socket failed: {0}")]
     Io(#[from] std::io::Error),
     /// The length in front of a frame is negative or above `socket.request.max.bytes`.
-    #[error("a frame of {len} bytes is refused, the limit is {max} (socket.request.max.bytes)")]
+    #[error(
+        "a frame of {len} bytes is refused, the limit is {max} (socket.request.max.bytes; before a login sasl.server.max.receive.size)"
+    )]
     FrameLength {
         /// As sent.
         len: i32,

@@ -2,6 +2,7 @@
 
 use std::io::Write as _;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -9,13 +10,19 @@ use protocol::{FileSlice, Segment};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Notify;
+use tokio::task::JoinHandle;
+use transport::SecurityProtocol;
 
 use super::*;
+use crate::session::{Identity, Session};
+
+mod limits;
 
 /// Answers by the first byte of a frame; see [`Service::call`] below.
 #[derive(Default)]
 struct Script {
     gate: Arc<Notify>,
+    calls: Arc<AtomicUsize>,
     file: Option<Arc<std::fs::File>>,
 }
 
@@ -26,7 +33,8 @@ fn framed(text: &[u8]) -> Vec<Segment> {
 }
 
 impl Service for Script {
-    fn call(self: &Arc<Self>, _session: &mut Session, frame: Bytes) -> Reply {
+    fn call(self: &Arc<Self>, session: &mut Session, frame: Bytes) -> Reply {
+        self.calls.fetch_add(1, Ordering::Relaxed);
         let waits = |frame: Bytes| -> reply::ReplyFuture {
             let gate = Arc::clone(&self.gate);
             Box::pin(async move {
@@ -45,27 +53,55 @@ impl Service for Script {
                 segments.push(Segment::File(FileSlice { file, position: 0, len }));
                 Reply::Now(segments)
             }
+            Some(b'i') => {
+                *session = Session::new(Identity::this_node(session.identity().peer));
+                Reply::Now(framed(&frame))
+            }
+            Some(b'c') => {
+                session.close_after_replies(CloseReason::Idle);
+                Reply::Exclusive(waits(frame))
+            }
+            Some(b'p') => {
+                let pause = Duration::from_millis(if frame.len() > 1 { 3_600_000 } else { 10 });
+                session.identity().pause.extend_to(tokio::time::Instant::now() + pause);
+                Reply::Now(framed(&frame))
+            }
             Some(b'!') => Reply::Close(CloseReason::NotServed { api_key: 1, api_version: 1 }),
             _ => Reply::Now(framed(&frame)),
         }
     }
 }
 
+fn limits() -> Limits {
+    Limits {
+        max_frame_bytes: 1024,
+        max_login_frame_bytes: 16,
+        max_idle: Duration::from_secs(600),
+        budget: Arc::new(Budget::new(usize::MAX, &ConnectionMetrics::default())),
+        is_among_nodes: false,
+    }
+}
+
 /// A client's end, and the reason with which the server's end closed.
-async fn connect(script: Script) -> (TcpStream, tokio::task::JoinHandle<CloseReason>) {
+async fn connect(script: Script) -> (TcpStream, JoinHandle<CloseReason>) {
+    connect_with(script, limits(), SecurityProtocol::Plaintext, CancellationToken::new()).await
+}
+
+/// The server's end gives up after a minute, so that no test hangs.
+async fn connect_with(
+    script: Script,
+    limits: Limits,
+    protocol: SecurityProtocol,
+    close: CancellationToken,
+) -> (TcpStream, JoinHandle<CloseReason>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("bind");
     let client = TcpStream::connect(listener.local_addr().expect("addr")).await.expect("connect");
     let (stream, peer) = listener.accept().await.expect("accept");
-    let limits = Limits { max_frame_bytes: 1024, max_idle: Duration::from_secs(600) };
     let server = tokio::spawn(async move {
-        serve(
-            stream,
-            Session::new(crate::session::Identity::this_node(peer)),
-            &Arc::new(script),
-            limits,
-            &CancellationToken::new(),
-        )
-        .await
+        let (session, script) =
+            (Session::new(Identity::anonymous("A".into(), protocol, peer)), Arc::new(script));
+        let mut connection = Connection::new((stream.into(), session), None, &script, &limits);
+        tokio::time::timeout(Duration::from_secs(60), connection.run(&close)).await.expect("ends")
     });
     (client, server)
 }
@@ -143,23 +179,9 @@ async fn a_client_that_leaves_during_a_long_poll_is_noticed() {
 async fn a_stop_answers_what_waits_for_the_disk_and_cuts_long_polls_short() {
     let script = Script::default();
     let gate = Arc::clone(&script.gate);
-    let listener = TcpListener::bind("127.0.0.1:0").await.expect("bind");
-    let mut client =
-        TcpStream::connect(listener.local_addr().expect("addr")).await.expect("connect");
-    let (stream, peer) = listener.accept().await.expect("accept");
-    let limits = Limits { max_frame_bytes: 1024, max_idle: Duration::from_secs(600) };
     let shutdown = CancellationToken::new();
-    let stop = shutdown.clone();
-    let server = tokio::spawn(async move {
-        serve(
-            stream,
-            Session::new(crate::session::Identity::this_node(peer)),
-            &Arc::new(script),
-            limits,
-            &stop,
-        )
-        .await
-    });
+    let (mut client, server) =
+        connect_with(script, limits(), SecurityProtocol::Plaintext, shutdown.clone()).await;
     send(&mut client, b"later").await;
     send(&mut client, b"now").await;
     send(&mut client, b"x waits for ever").await;

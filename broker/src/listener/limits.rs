@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use std::net::IpAddr;
 
 use quorum::MetadataImage;
+use transport::Properties;
 
 use crate::config::Configs;
 
@@ -42,6 +43,20 @@ impl Default for ConnectionLimits {
 }
 
 impl ConnectionLimits {
+    /// Of one listener, by its own keys.
+    pub(super) fn of_listener(properties: &Properties) -> Self {
+        let positive = |key: &str| {
+            properties.get(key)?.trim().parse::<usize>().ok().filter(|number| *number > 0)
+        };
+        let rate = positive("max.connection.creation.rate");
+        Self {
+            all: positive("max.connections").unwrap_or(MAX_CONNECTIONS).min(MAX_CONNECTIONS),
+            per_second: rate.map_or(u64::MAX, |rate| rate as u64),
+            ..Self::default()
+        }
+    }
+
+    /// Of all listeners together.
     pub(crate) fn of(configs: &Configs, image: &MetadataImage) -> Self {
         // An earlier release took 0 for each of them, where it had no effect.
         let positive = |key: &str| {
@@ -79,6 +94,8 @@ pub(super) struct Caller {
     pub(super) most: usize,
     /// Another node of the cluster has the address.
     pub(super) is_node: bool,
+    /// It has come by a listener for which only the limit of its address holds.
+    pub(super) is_protected: bool,
 }
 
 /// What is to become of a connection.
@@ -104,7 +121,8 @@ impl Connections {
         now_us: u64,
     ) -> Admission {
         let of_address = self.by_ip.get(&caller.ip).copied().unwrap_or(0);
-        if caller.is_node && of_address < PER_NODE {
+        let is_free = caller.is_protected && of_address < caller.most;
+        if is_free || (caller.is_node && of_address < PER_NODE) {
             self.count(caller.ip);
             return Admission::Served { wait_us: 0 };
         }
@@ -155,7 +173,7 @@ mod tests {
     const AT_ONCE: Admission = Admission::Served { wait_us: 0 };
 
     fn client(ip: IpAddr) -> Caller {
-        Caller { ip, most: usize::MAX, is_node: false }
+        Caller { ip, most: usize::MAX, is_node: false, is_protected: false }
     }
 
     fn is_refused(admission: &Admission) -> bool {
@@ -183,11 +201,21 @@ mod tests {
     fn other_nodes_are_served_whatever_the_limits_say_but_not_all_at_their_address() {
         let limits = ConnectionLimits { all: 1, per_second: 1, ..ConnectionLimits::default() };
         let mut connections = Connections::default();
-        let node = Caller { ip: A, most: 0, is_node: true };
+        let node = Caller { ip: A, most: 0, is_node: true, is_protected: false };
         for _ in 0..PER_NODE {
             assert_eq!(connections.admit(node, &limits, 0), AT_ONCE);
         }
         assert!(is_refused(&connections.admit(node, &limits, 0)));
+    }
+
+    #[test]
+    fn a_protected_listener_has_only_the_limit_of_each_address() {
+        let limits = ConnectionLimits { all: 1, per_second: 1, ..ConnectionLimits::default() };
+        let mut connections = Connections::default();
+        assert_eq!(connections.admit(client(B), &limits, 0), AT_ONCE);
+        let protected = Caller { most: 1, is_protected: true, ..client(A) };
+        assert_eq!(connections.admit(protected, &limits, 0), AT_ONCE);
+        assert!(is_refused(&connections.admit(protected, &limits, 0)));
     }
 
     #[test]

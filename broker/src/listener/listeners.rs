@@ -3,13 +3,14 @@
 use std::fmt;
 use std::net::SocketAddr;
 
-use super::Properties;
 use protocol::Str;
 use quorum::MetadataImage;
 use quorum::image::BrokerImage;
-use transport::SecurityProtocol;
+use transport::tls::Acceptor;
+use transport::{Properties, SecurityProtocol};
 
 use super::syntax;
+use crate::peers::LinkSecurity;
 
 /// One named listener that is open.
 #[derive(Clone)]
@@ -21,6 +22,8 @@ pub(crate) struct Listener {
     pub(crate) properties: Properties,
     /// `controller.listener.names` has it: it serves what a controller serves.
     pub(crate) is_controller: bool,
+    /// If the protocol has TLS.
+    pub(crate) acceptor: Option<Acceptor>,
     pub(crate) addr: SocketAddr,
     /// Host and port that its clients are given.
     pub(crate) advertised: (Str, u16),
@@ -41,6 +44,10 @@ pub(crate) struct Listeners {
     pub(super) inter_broker: Str,
     /// The listener by which nodes reach controllers, if it is not the inter-broker listener. A broker alone does not have it.
     pub(super) controller: Option<Str>,
+    /// How this node connects to the inter-broker listeners of others.
+    pub(crate) to_brokers: LinkSecurity,
+    /// And to members of the quorum.
+    pub(crate) to_controllers: LinkSecurity,
 }
 
 impl Listeners {
@@ -77,6 +84,17 @@ impl Listeners {
     /// Whether votes, registrations and forwarded requests may come by this listener.
     pub(crate) fn serves_quorum(&self, name: &str) -> bool {
         if self.controller.is_some() { self.is_controller(name) } else { self.primary.name == name }
+    }
+
+    /// Whether other nodes connect to this listener.
+    pub(super) fn is_among_nodes(&self, listener: &Listener) -> bool {
+        listener.is_controller || listener.name == self.primary.name
+    }
+
+    /// Whether nodes connect to this listener and clients have another one, so that no number of clients may keep anybody from it.
+    pub(super) fn is_protected(&self, listener: &Listener) -> bool {
+        let is_for_clients = |other: &Listener| !other.is_controller && other.name != listener.name;
+        self.is_among_nodes(listener) && self.iter().any(is_for_clients)
     }
 
     /// Where a client of the listener `name` finds a broker; `None` if that has no such listener. Inter-broker listeners lead to each

@@ -2,9 +2,10 @@
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
-use super::Properties;
 use protocol::Str;
 use tokio::net::TcpListener;
+use transport::Properties;
+use transport::tls::Acceptor;
 
 use super::layout::{Layout, PLAINTEXT_LISTENERS};
 use super::listeners::{Listener, Listeners, properties_of};
@@ -14,6 +15,7 @@ use crate::broker_config::BrokerConfig;
 use crate::cluster::Roles;
 use crate::cluster::voters::StaticVoters;
 use crate::config::PropertiesError;
+use crate::peers::LinkSecurity;
 use crate::start::StartError;
 
 /// The listeners, and their sockets in the order of [`Listeners::iter`].
@@ -37,7 +39,14 @@ pub(crate) async fn open(
     }
     let inter_broker = Str::from(&layout.inter_broker);
     let controller = layout.controllers.first().map(Str::from);
-    Ok((Listeners { primary, others, inter_broker, controller }, sockets))
+    let to_brokers = opener.link(&inter_broker, "sasl.mechanism.inter.broker.protocol");
+    let to_controllers = match &controller {
+        Some(name) => opener.link(name, "sasl.mechanism.controller.protocol"),
+        None => to_brokers.clone(),
+    };
+    let listeners =
+        Listeners { primary, others, inter_broker, controller, to_brokers, to_controllers };
+    Ok((listeners, sockets))
 }
 
 /// The address that `listeners` has for [`BrokerConfig::listen`]: that of the inter-broker listener, or of the controller listener on a
@@ -56,7 +65,7 @@ pub async fn listen_address(
     }
 }
 
-pub(super) fn fault(why: String) -> PropertiesError {
+fn fault(why: String) -> PropertiesError {
     PropertiesError(vec![why])
 }
 
@@ -100,19 +109,26 @@ impl Opener<'_> {
         let (host, port) = advertised.unwrap_or_else(|| self.advertised(name, addr));
         let host = if host.is_empty() { machine_name() } else { host };
         let protocol = self.layout.protocol(name);
-        if protocol.has_tls() {
-            return Err(fault(format!("the listener {name} needs TLS, which is not served")).into());
-        }
+        let properties = properties_of(properties, name, protocol);
+        let acceptor = protocol.has_tls().then(|| Acceptor::new(&properties)).transpose();
+        let acceptor = acceptor.map_err(|error| fault(format!("listener {name}: {error}")))?;
         let listener = Listener {
             name: Str::copy(name),
             protocol,
-            properties: properties_of(properties, name, protocol),
+            properties,
+            acceptor,
             is_controller: self.layout.is_of_controllers(name),
             addr,
             // Port 0 means the one that was bound, whichever that is.
             advertised: (Str::from(host), if port == 0 { addr.port() } else { port }),
         };
         Ok((listener, socket))
+    }
+
+    fn link(&self, name: &str, mechanism_key: &str) -> LinkSecurity {
+        let protocol = self.layout.protocol(name);
+        let properties = properties_of(&self.config.properties, name, protocol);
+        LinkSecurity::new((name, protocol), &properties, mechanism_key)
     }
 
     /// The address that clients are given; without a host where the machine's name is what others can use.

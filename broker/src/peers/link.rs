@@ -1,21 +1,17 @@
 //! One connection to a peer: made on demand, served by a task of its own, made anew after it has ended.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use bytes::{Bytes, BytesMut};
 use protocol::{Request, frame};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
-use super::connecting::connect_to_any;
+use super::connecting::{connect_to_any, report_refusal};
+use super::exchange::{Outgoing, serve};
 use super::{Address, Channel, MAX_BACKOFF, PeerError, Peers, Place};
-use crate::connection::Frames;
 
 /// First pause after a failed attempt to connect; it doubles with each.
 const MIN_BACKOFF: Duration = Duration::from_millis(20);
@@ -49,14 +45,8 @@ struct Connection {
     place: Place,
     requests: mpsc::Sender<Outgoing>,
     end: CancellationToken,
-}
-
-/// A request on its way to the connection's task.
-#[derive(Debug)]
-struct Outgoing {
-    correlation_id: i32,
-    frame: Bytes,
-    answer: oneshot::Sender<Bytes>,
+    /// From then on it takes no request, because the session of its login ends soon.
+    renew_at: Option<Instant>,
 }
 
 impl Link {
@@ -125,7 +115,10 @@ impl Link {
         let state = &mut *self.state.lock().await;
         state.next_correlation_id = state.next_correlation_id.wrapping_add(1);
         let correlation_id = state.next_correlation_id;
-        let usable = |c: &Connection| !c.requests.is_closed() && !c.end.is_cancelled();
+        let usable = |c: &Connection| {
+            let is_due = c.renew_at.is_some_and(|at| at <= Instant::now());
+            !c.requests.is_closed() && !c.end.is_cancelled() && !is_due
+        };
         if let Some(connection) = self.newest.lock().clone().filter(usable) {
             return Ok((connection, correlation_id));
         }
@@ -138,11 +131,15 @@ impl Link {
         let backoff = MIN_BACKOFF.saturating_mul(1 << attempt.min(10)).min(MAX_BACKOFF);
         state.retry_at = Some(Instant::now() + backoff);
         let places = peers.places(self.node, self.channel, attempt);
-        let connected = connect_to_any(places, peers.settings.connect_timeout, |place| {
+        let connected = connect_to_any(places, &peers.settings, |place| {
             peers.failed(self.node, place);
         });
-        let (place, stream) = connected.await.ok_or(PeerError::Unknown(self.node))??;
-        if let Ok(address) = stream.peer_addr() {
+        let (place, secured) = connected.await.ok_or(PeerError::Unknown(self.node))??;
+        // The rest is for a request that waits behind others.
+        let renew_at =
+            secured.session_lifetime.and_then(|time| Instant::now().checked_add(time / 4 * 3));
+        let stream = secured.stream;
+        if let Ok(address) = stream.tcp().peer_addr() {
             peers.note_reached(address.ip());
         }
         let place = Arc::new(place);
@@ -151,55 +148,17 @@ impl Link {
         }
         let (sender, requests) = mpsc::channel(QUEUE);
         let end = self.gone.child_token();
-        let connection = Connection { place, requests: sender, end: end.clone() };
+        let connection =
+            Connection { place: Arc::clone(&place), requests: sender, end: end.clone(), renew_at };
         let max_frame_bytes = peers.settings.max_frame_bytes;
         tokio::spawn(async move {
             let serving = serve(stream, requests, max_frame_bytes);
-            end.run_until_cancelled(serving).await;
+            if let Some(Err(error)) = end.run_until_cancelled(serving).await {
+                // With TLS 1.3 the first read says that this node's certificate was refused.
+                report_refusal(&place, &error.into());
+            }
         });
         *self.newest.lock() = Some(connection.clone());
         Ok((connection, correlation_id))
-    }
-}
-
-/// Writes requests and hands answers out until the connection ends or nobody can use it any more.
-async fn serve(
-    mut stream: TcpStream,
-    mut requests: mpsc::Receiver<Outgoing>,
-    max_frame_bytes: usize,
-) {
-    let mut frames = Frames::new(max_frame_bytes);
-    let mut output = BytesMut::new();
-    let mut pending: HashMap<i32, oneshot::Sender<Bytes>> = HashMap::new();
-    loop {
-        while let Ok(Some(frame)) = frames.next() {
-            let Ok(correlation_id) = frame::response_correlation_id(&frame) else { return };
-            // An answer that nobody asked for: the two sides no longer agree on where frames begin.
-            let Some(answer) = pending.remove(&correlation_id) else { return };
-            // Whoever asked may have given up.
-            answer.send(frame).ok();
-        }
-        if frames.next().is_err() {
-            return;
-        }
-        let (mut reader, mut writer) = stream.split();
-        tokio::select! {
-            request = requests.recv(), if output.len() < max_frame_bytes => {
-                // `None`: the link has dropped this connection; what is pending on it ends with it.
-                let Some(request) = request else { return };
-                output.extend_from_slice(&request.frame);
-                pending.insert(request.correlation_id, request.answer);
-            }
-            written = writer.write_buf(&mut output), if !output.is_empty() => {
-                if written.is_err() {
-                    return;
-                }
-            }
-            read = reader.read_buf(frames.space()) => {
-                if !matches!(read, Ok(count) if count > 0) {
-                    return;
-                }
-            }
-        }
     }
 }

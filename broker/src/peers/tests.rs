@@ -16,6 +16,7 @@ fn peers() -> Arc<Peers> {
         client_id: Str::from("broker-1"),
         max_frame_bytes: 1024,
         connect_timeout: SOON,
+        security: LinkSecurity::default(),
     }))
 }
 

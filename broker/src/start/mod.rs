@@ -39,7 +39,7 @@ use crate::metrics::Metrics;
 use crate::replication::{Replication, ReplicationSettings};
 
 use open::Parts;
-use settings::{limits, peer_settings, show_arguments};
+use settings::{check_links, limits, peer_settings, show_arguments};
 
 impl Broker {
     /// Starts a broker: when this returns, it answers.
@@ -97,8 +97,10 @@ impl Broker {
             servers.clear();
         }
         roles.check(config.node_id, &voters, !servers.is_empty())?;
-        let settings = peer_settings(&configs, config.node_id);
-        let beginning = Beginning::of(&config, &configs, &voters, &servers, settings).await?;
+        check_links(&listeners, roles, voters.is_only(config.node_id) && servers.is_empty())?;
+        let settings = peer_settings(&configs, config.node_id, &listeners.to_controllers);
+        let beginning =
+            Beginning::of(&config, &configs, &voters, &servers, settings.clone()).await?;
         let parts = Parts {
             roles,
             logins,
@@ -126,18 +128,8 @@ impl Broker {
                 return Err(error);
             }
         };
-        let open = Arc::default();
-        for (listener, socket) in broker.listeners.iter().zip(sockets) {
-            tasks.spawn(listener::accept(
-                (socket, listener.clone()),
-                Arc::clone(&open),
-                Arc::clone(&broker),
-                limits(&broker.configs),
-                Arc::clone(&broker.metrics),
-                tasks.clone(),
-                shutdown.clone(),
-            ));
-        }
+        let limits = limits(&broker.configs, &broker.metrics.network);
+        listener::serve(&broker, sockets, &limits, (&tasks, &shutdown));
         let leaving = CancellationToken::new();
         if roles.broker {
             tasks.spawn(Lifecycle::run(Arc::clone(&broker), leaving.clone(), shutdown.clone()));
@@ -148,7 +140,7 @@ impl Broker {
         if !servers.is_empty() {
             let search = bootstrap::Search {
                 servers,
-                settings: peer_settings(&broker.configs, broker.config.node_id),
+                settings,
                 quorum: broker.quorum.clone(),
                 peers: Arc::clone(&broker.controllers),
             };

@@ -102,9 +102,12 @@ impl Parts {
         let following = Arc::clone(&partitions).follow_directories(shutdown.clone());
         tasks.spawn_on(following, &self.runtime);
         tasks.spawn_on(Arc::clone(&partitions).run_moves(shutdown.clone()), &self.runtime);
-        let peers = Arc::new(Peers::new(peer_settings(&self.configs, self.config.node_id)));
+        let peers_by = |security| {
+            Arc::new(Peers::new(peer_settings(&self.configs, self.config.node_id, security)))
+        };
+        let peers = peers_by(&self.listeners.to_brokers);
         let controllers = match self.listeners.controller_name() {
-            Some(_) => Arc::new(Peers::new(peer_settings(&self.configs, self.config.node_id))),
+            Some(_) => peers_by(&self.listeners.to_controllers),
             None => Arc::clone(&peers),
         };
         controllers.set_configured(self.voters.addresses().iter().cloned());

@@ -1,22 +1,27 @@
 //! What the parts of a broker need of its configuration.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
-use protocol::Str;
 use quorum::controller::ControllerSettings;
 use quorum::raft::Timing;
 
 use crate::broker_config::BrokerConfig;
-use crate::config::Configs;
-use crate::connection::Limits;
+use crate::cluster::Roles;
+use crate::config::{Configs, PropertiesError};
+use crate::connection::{Budget, ConnectionMetrics, Limits};
 use crate::listener::Listeners;
-use crate::peers::PeerSettings;
+use crate::peers::{LinkSecurity, PeerSettings};
 
 /// Longest wait for a connection to another node, where `socket.connection.setup.timeout.ms` is not set.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
-pub(super) fn peer_settings(configs: &Configs, node_id: i32) -> PeerSettings {
+pub(super) fn peer_settings(
+    configs: &Configs,
+    node_id: i32,
+    security: &LinkSecurity,
+) -> PeerSettings {
     let bytes = |key: &str| usize::try_from(configs.static_long(key)).unwrap_or(0);
     let request = bytes("socket.request.max.bytes");
     let connect = "socket.connection.setup.timeout.ms";
@@ -29,7 +34,24 @@ pub(super) fn peer_settings(configs: &Configs, node_id: i32) -> PeerSettings {
         } else {
             CONNECT_TIMEOUT
         },
+        security: security.clone(),
     }
+}
+
+/// A node must be able to connect to the others. One that is alone is only warned: it connects to nobody yet.
+pub(super) fn check_links(
+    listeners: &Listeners,
+    roles: Roles,
+    is_alone: bool,
+) -> Result<(), PropertiesError> {
+    let to_brokers = roles.broker.then_some(&listeners.to_brokers);
+    let mut links = to_brokers.into_iter().chain([&listeners.to_controllers]);
+    match links.find_map(|link| link.client.as_ref().err()) {
+        Some(why) if is_alone => tracing::warn!("no other node can join this one: {why}"),
+        Some(why) => return Err(PropertiesError(vec![why.clone()])),
+        None => {}
+    }
+    Ok(())
 }
 
 pub(super) fn millis(configs: &Configs, key: &str) -> Duration {
@@ -77,11 +99,16 @@ pub(super) fn show_arguments(
     configs.show("advertised.listeners", advertised);
 }
 
-pub(super) fn limits(configs: &Configs) -> Limits {
-    let max_frame = configs.static_long("socket.request.max.bytes");
+pub(super) fn limits(configs: &Configs, metrics: &ConnectionMetrics) -> Limits {
+    let bytes = |key: &str| usize::try_from(configs.static_long(key)).ok();
+    // Not above 0: no limit.
+    let budget = bytes("queued.max.request.bytes").filter(|bytes| *bytes > 0);
     let max_idle_ms = configs.static_long("connections.max.idle.ms");
     Limits {
-        max_frame_bytes: usize::try_from(max_frame).unwrap_or(0),
+        max_frame_bytes: bytes("socket.request.max.bytes").unwrap_or(0),
+        max_login_frame_bytes: bytes("sasl.server.max.receive.size").unwrap_or(usize::MAX),
+        budget: Arc::new(Budget::new(budget.unwrap_or(usize::MAX), metrics)),
+        is_among_nodes: false,
         // A negative value: never.
         max_idle: u64::try_from(max_idle_ms).map_or(Duration::MAX, Duration::from_millis),
     }

@@ -143,3 +143,35 @@ async fn plain_listeners_in_a_file_are_ignored_as_by_the_first_release() {
     };
     tokio::time::timeout(DEADLINE, run).await.unwrap();
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nodes_log_in_to_each_other() {
+    let (dirs, addrs) = ([(); 2].map(|()| TempDir::new().unwrap()), own_addresses(2));
+    let entry = r#"org.apache.kafka.common.security.plain.PlainLoginModule required username="node" password="p" user_node="p";"#;
+    let config = |id: usize| {
+        let config = BrokerConfig::local(dirs[id].path())
+            .with("controller.quorum.voters", &format!("0@{},1@{}", addrs[0], addrs[1]))
+            .with("security.inter.broker.protocol", "SASL_PLAINTEXT")
+            .with("sasl.enabled.mechanisms", "PLAIN")
+            .with("listener.name.sasl_plaintext.plain.sasl.jaas.config", entry)
+            .with("connections.max.reauth.ms", "2000");
+        let cluster_id = Some("logins".to_owned());
+        BrokerConfig { node_id: id as i32, listen: addrs[id], cluster_id, ..config }
+    };
+    let key = "sasl.mechanism.inter.broker.protocol";
+    let run = async {
+        let refusal = Broker::start(config(0)).await.unwrap_err().to_string();
+        assert!(refusal.contains(key), "{refusal}");
+        let mut brokers = Vec::new();
+        for id in 0..2 {
+            brokers.push(Broker::start(config(id).with(key, "PLAIN")).await.unwrap());
+        }
+        for broker in &brokers {
+            broker.ready().await.unwrap();
+        }
+        for broker in brokers {
+            broker.abort().await;
+        }
+    };
+    tokio::time::timeout(DEADLINE, run).await.unwrap();
+}

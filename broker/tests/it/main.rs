@@ -35,6 +35,7 @@ mod streams_groups;
 mod support;
 mod three;
 mod throttle;
+mod tls;
 mod transactions;
 mod versions;
 mod wire;

@@ -5,6 +5,7 @@ use crate::image::ConfigMap;
 use crate::record::ConfigResource;
 
 mod credentials;
+mod endpoints;
 mod features;
 mod search;
 

@@ -251,10 +251,10 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
     ConfigDef {
         name: "queued.max.request.bytes",
         kind: Long,
-        default: Some("-1"),
+        default: Some("268435456"),
         valid: Any,
         update: ReadOnly,
-        doc: "The number of queued bytes allowed before no more requests are read",
+        doc: "The memory for requests above 64 KiB that are being received, on all connections together. Connections that need more are not read until there is room. -1 sets no limit, which is the default of Apache Kafka.",
     },
     ConfigDef {
         name: "queued.max.requests",
@@ -420,7 +420,7 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
     ConfigDef {
         name: "socket.listen.backlog.size",
         kind: Int,
-        default: Some("50"),
+        default: Some("65535"),
         valid: AtLeast(1),
         update: ReadOnly,
         doc: "The maximum number of pending connections on the socket. In Linux, you may also need to configure `somaxconn` and `tcp_max_syn_backlog` kernel parameters accordingly to make the configuration takes effect.",

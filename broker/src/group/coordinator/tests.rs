@@ -164,7 +164,7 @@ async fn below_the_minimum_of_replicas_no_member_is_taken_for_a_stranger() {
             ..Default::default()
         };
         let beat = ConsumerHeartbeat { request, version: 1, ..Default::default() };
-        let answer = before.consumer_heartbeat(beat).await;
+        let answer = before.consumer_heartbeat(beat, |_| true).await;
         assert_eq!(answer.error_code, ErrorCode::NONE.0);
         ends.push(log.end());
         epochs.push(answer.member_epoch);

@@ -1,0 +1,161 @@
+//! [`Budget`]: the memory that all connections together have for large requests that are being received (`queued.max.request.bytes`).
+//!
+//! A connection whose buffer cannot grow is not read, so TCP slows its client down. Half-received frames could then wait for each other for
+//! ever; so one connection of each pool at a time, the one that has waited longest, may finish its frame beyond the budget.
+
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
+
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+use super::ConnectionMetrics;
+
+/// Frames up to this size are those of clients with default settings.
+const ORDINARY_BYTES: usize = 2 * 1024 * 1024;
+
+/// Who sends a frame.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Sender {
+    Node,
+    Client,
+    NotLoggedIn,
+}
+
+/// Three pools, so that the frames in one never wait for those in another.
+#[derive(Debug)]
+pub(crate) struct Budget {
+    /// A quarter.
+    nodes: Arc<Pool>,
+    /// A half.
+    ordinary: Arc<Pool>,
+    /// A quarter: very large frames, and those of clients that have not logged in.
+    others: Arc<Pool>,
+}
+
+#[derive(Debug)]
+struct Pool {
+    bytes: Arc<Semaphore>,
+    /// One permit: its holder takes no bytes.
+    excess: Arc<Semaphore>,
+    metrics: ConnectionMetrics,
+}
+
+impl Budget {
+    pub(crate) fn new(bytes: usize, metrics: &ConnectionMetrics) -> Self {
+        let pool = |bytes: usize| {
+            Arc::new(Pool {
+                bytes: Arc::new(Semaphore::new(bytes.min(Semaphore::MAX_PERMITS))),
+                excess: Arc::new(Semaphore::new(1)),
+                metrics: metrics.clone(),
+            })
+        };
+        Self { nodes: pool(bytes / 4), ordinary: pool(bytes / 2), others: pool(bytes / 4) }
+    }
+
+    /// An empty share for one frame.
+    pub(super) fn share(&self, sender: Sender, frame_bytes: usize) -> Share {
+        let pool = match sender {
+            Sender::Node => &self.nodes,
+            Sender::Client if frame_bytes <= ORDINARY_BYTES => &self.ordinary,
+            Sender::Client | Sender::NotLoggedIn => &self.others,
+        };
+        Share { pool: Arc::clone(pool), bytes: 0, taken: None, excess: None, waiting: None }
+    }
+}
+
+enum Grant {
+    Bytes(OwnedSemaphorePermit),
+    Excess(OwnedSemaphorePermit),
+}
+
+/// What one frame has of the budget, until this is dropped.
+pub(super) struct Share {
+    pool: Arc<Pool>,
+    bytes: usize,
+    taken: Option<OwnedSemaphorePermit>,
+    excess: Option<OwnedSemaphorePermit>,
+    waiting: Option<Pin<Box<dyn Future<Output = Option<Grant>> + Send>>>,
+}
+
+impl Share {
+    /// Ready when the frame may have a buffer of this size. Until then it is asked for the same size.
+    pub(super) fn poll_cover(&mut self, cx: &mut Context<'_>, capacity: usize) -> Poll<()> {
+        let more = capacity.saturating_sub(self.bytes);
+        if more > 0 && self.excess.is_none() {
+            match (ready!(self.poll_grant(cx, more)), &mut self.taken) {
+                (Some(Grant::Bytes(permit)), Some(taken)) => taken.merge(permit),
+                (Some(Grant::Bytes(permit)), None) => self.taken = Some(permit),
+                (Some(Grant::Excess(permit)), _) => self.excess = Some(permit),
+                // The semaphores are never closed.
+                (None, _) => {}
+            }
+        }
+        self.bytes += more;
+        self.pool.metrics.receiving_bytes.inc_by(more as i64);
+        Poll::Ready(())
+    }
+
+    fn poll_grant(&mut self, cx: &mut Context<'_>, more: usize) -> Poll<Option<Grant>> {
+        let (pool, more) = (&self.pool, u32::try_from(more).unwrap_or(u32::MAX));
+        if self.waiting.is_none()
+            && let Ok(permit) = Arc::clone(&pool.bytes).try_acquire_many_owned(more)
+        {
+            return Poll::Ready(Some(Grant::Bytes(permit)));
+        }
+        let waiting = self.waiting.get_or_insert_with(|| {
+            pool.metrics.budget_waits.inc();
+            let (bytes, excess) = (Arc::clone(&pool.bytes), Arc::clone(&pool.excess));
+            Box::pin(async move {
+                tokio::select! {
+                    biased;
+                    permit = bytes.acquire_many_owned(more) => permit.ok().map(Grant::Bytes),
+                    permit = excess.acquire_owned() => permit.ok().map(Grant::Excess),
+                }
+            })
+        });
+        let grant = ready!(waiting.as_mut().poll(cx));
+        self.waiting = None;
+        Poll::Ready(grant)
+    }
+
+    /// Whether the pool is exhausted, so that others may be waiting for this share.
+    pub(super) fn is_needed(&self) -> bool {
+        self.pool.excess.available_permits() == 0
+    }
+}
+
+impl Drop for Share {
+    fn drop(&mut self) {
+        self.pool.metrics.receiving_bytes.dec_by(self.bytes as i64);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::task::Waker;
+
+    use super::*;
+
+    fn covers(share: &mut Share, capacity: usize) -> bool {
+        share.poll_cover(&mut Context::from_waker(Waker::noop()), capacity).is_ready()
+    }
+
+    #[test]
+    fn one_frame_at_a_time_goes_on_when_a_pool_is_exhausted() {
+        let metrics = ConnectionMetrics::default();
+        let budget = Budget::new(200, &metrics);
+        let [mut a, mut b, mut c] = [(); 3].map(|()| budget.share(Sender::Client, 1_000));
+        assert!(covers(&mut a, 50) && covers(&mut b, 50) && !a.is_needed());
+        assert!(covers(&mut a, 1_000) && b.is_needed());
+        assert!(!covers(&mut b, 1_000) && !covers(&mut c, 10));
+        for sender in [Sender::Node, Sender::NotLoggedIn] {
+            assert!(covers(&mut budget.share(sender, 1_000), 1_000), "pools of their own");
+        }
+        assert_eq!(metrics.receiving_bytes.get(), 1_050);
+        drop(a);
+        assert!(covers(&mut b, 1_000) && covers(&mut c, 10));
+        drop((b, c));
+        assert_eq!(metrics.receiving_bytes.get(), 0);
+    }
+}

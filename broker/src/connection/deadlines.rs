@@ -1,0 +1,128 @@
+//! [`Deadlines`]: when a connection has taken too long. It has no clock and no socket.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::CloseReason;
+
+/// A request that has begun must grow by so many bytes, or end, within [`STALLED_FRAME`].
+const FRAME_STEP_BYTES: usize = 64 * 1024;
+const STALLED_FRAME: Duration = Duration::from_secs(30);
+/// The same while other requests need its memory.
+const STALLED_NEEDED_FRAME: Duration = Duration::from_secs(5);
+/// A client must take some of its responses within this time. A consumer may be busy for long between two polls.
+const STALLED_READER: Duration = Duration::from_secs(120);
+/// The next look where nothing is due.
+const FAR: Duration = Duration::from_secs(3_600);
+
+/// What a connection waits for.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Waits {
+    /// For the rest of a request, which it is ready to read.
+    pub(super) for_frame: bool,
+    /// Other requests need that one's memory.
+    pub(super) is_memory_needed: bool,
+    /// For the client to read.
+    pub(super) for_reader: bool,
+    /// For this broker: a reply, memory, or the end of a pause.
+    pub(super) for_broker: bool,
+}
+
+/// The times since which a connection has been waiting. What is `None` begins at the next check.
+#[derive(Debug)]
+pub(super) struct Deadlines {
+    max_idle: Duration,
+    /// `None` once the client has logged in.
+    pub(super) log_in_by: Option<Instant>,
+    idle_since: Option<Instant>,
+    frame_since: Option<Instant>,
+    /// Read since `frame_since`.
+    frame_bytes: usize,
+    unread_since: Option<Instant>,
+}
+
+impl Deadlines {
+    pub(super) fn new(max_idle: Duration, log_in_by: Option<Instant>) -> Self {
+        let (idle_since, frame_since, unread_since) = (None, None, None);
+        Self { max_idle, log_in_by, idle_since, frame_since, frame_bytes: 0, unread_since }
+    }
+
+    pub(super) fn read(&mut self, bytes: usize) {
+        self.idle_since = None;
+        self.frame_bytes += bytes;
+        if self.frame_bytes >= FRAME_STEP_BYTES {
+            self.frame_ended();
+        }
+    }
+
+    pub(super) fn frame_ended(&mut self) {
+        (self.frame_since, self.frame_bytes) = (None, 0);
+    }
+
+    pub(super) fn wrote(&mut self) {
+        (self.idle_since, self.unread_since) = (None, None);
+    }
+
+    /// When to check again, which is after `now`; or why the connection ends.
+    pub(super) fn check(&mut self, now: Instant, waits: Waits) -> Result<Instant, CloseReason> {
+        let since = |since: &mut Option<Instant>, holds: bool| {
+            *since = holds.then(|| since.unwrap_or(now));
+            *since
+        };
+        let frame_limit = if waits.is_memory_needed { STALLED_NEEDED_FRAME } else { STALLED_FRAME };
+        let frame = since(&mut self.frame_since, waits.for_frame);
+        let reader = since(&mut self.unread_since, waits.for_reader);
+        let idle = since(&mut self.idle_since, !waits.for_broker);
+        // Others may come to need a frame's memory.
+        let mut next = now + if waits.for_frame { STALLED_NEEDED_FRAME } else { FAR };
+        let mut is_over = |end: Option<Instant>| {
+            next = end.map_or(next, |end| next.min(end));
+            end.is_some_and(|end| end <= now)
+        };
+        if is_over(self.log_in_by) {
+            Err(CloseReason::NoLogin)
+        } else if is_over(frame.map(|since| since + frame_limit)) {
+            Err(CloseReason::StalledFrame)
+        } else if is_over(reader.map(|since| since + STALLED_READER)) {
+            Err(CloseReason::SlowReader)
+        } else if is_over(idle.and_then(|since| since.checked_add(self.max_idle))) {
+            Err(CloseReason::Idle)
+        } else {
+            Ok(next)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// After how many seconds, and why, a connection ends that does `each_second`.
+    fn end(waits: Waits, each_second: fn(&mut Deadlines)) -> Option<(u64, CloseReason)> {
+        let (mut deadlines, start) =
+            (Deadlines::new(Duration::from_secs(600), None), Instant::now());
+        (0..1_000).find_map(|second| {
+            each_second(&mut deadlines);
+            Some((second, deadlines.check(start + Duration::from_secs(second), waits).err()?))
+        })
+    }
+
+    #[test]
+    fn a_connection_ends_when_its_client_makes_no_progress() {
+        use CloseReason::{Idle, SlowReader, StalledFrame};
+        let nothing = Waits::default();
+        assert!(matches!(end(nothing, |_| ()), Some((600, Idle))));
+        assert!(end(Waits { for_broker: true, ..nothing }, |_| ()).is_none());
+
+        let frame = Waits { for_frame: true, ..nothing };
+        assert!(matches!(end(frame, |of| of.read(1)), Some((30, StalledFrame))));
+        let needed = Waits { is_memory_needed: true, ..frame };
+        assert!(matches!(end(needed, |_| ()), Some((5, StalledFrame))));
+        assert!(end(needed, |of| of.read(20_000)).is_none());
+
+        let reader = Waits { for_reader: true, ..nothing };
+        assert!(matches!(end(reader, |of| of.read(1)), Some((120, SlowReader))));
+        assert!(end(reader, Deadlines::wrote).is_none());
+    }
+}

@@ -1,0 +1,70 @@
+use std::task::Waker;
+
+use super::*;
+
+/// Reads once; says how large the buffer was.
+fn read(frames: &mut Frames, mut stream: &mut (impl AsyncRead + Unpin)) -> usize {
+    let capacity = frames.wanted_capacity();
+    assert!(capacity > frames.buffered());
+    _ = frames.poll_read(&mut Context::from_waker(Waker::noop()), &mut stream, capacity);
+    capacity
+}
+
+fn framed(len: usize) -> Vec<u8> {
+    [(len as u32).to_be_bytes().to_vec(), vec![len as u8; len]].concat()
+}
+
+#[test]
+fn frames_are_cut_at_their_lengths_however_they_arrive() {
+    let mut random = fastrand::Rng::with_seed(18);
+    let lengths: Vec<usize> = (0..200).map(|at| random.usize(..1 << (at % 19))).collect();
+    let all = lengths.iter().map(|len| framed(*len)).collect::<Vec<_>>().concat();
+    let (mut frames, mut found, mut rest) = (Frames::new(1 << 20), Vec::new(), &all[..]);
+    while !rest.is_empty() {
+        let most = 1 << random.usize(1..19);
+        let offered = random.usize(1..most).min(rest.len());
+        let mut piece = &rest[..offered];
+        read(&mut frames, &mut piece);
+        rest = &rest[offered - piece.len()..];
+        while frames.has_next() {
+            let frame = frames.next().unwrap().unwrap();
+            assert!(frame == framed(frame.len())[LENGTH_BYTES..]);
+            found.push(frame.len());
+        }
+    }
+    assert_eq!((found, frames.buffered()), (lengths, 0));
+}
+
+#[test]
+fn lengths_out_of_range_are_refused() {
+    for bytes in [b"\xff\xff\xff\xff", b"\x00\x00\x00\x65", b"\x7f\xff\xff\xff"] {
+        let mut frames = Frames::new(100);
+        read(&mut frames, &mut &bytes[..]);
+        assert!(frames.has_next());
+        assert!(matches!(frames.next(), Err(CloseReason::FrameLength { .. })));
+    }
+}
+
+#[test]
+fn a_length_alone_reserves_little() {
+    let mut frames = Frames::new(usize::MAX);
+    read(&mut frames, &mut &b"\x7f\xff\xff\xff"[..]);
+    assert!(frames.wanted_capacity() <= MIN_TRUSTED_BYTES);
+}
+
+#[test]
+fn the_second_large_frame_takes_two_reads_and_silence_takes_no_buffer() {
+    let (mut frames, frame) = (Frames::new(usize::MAX), framed(1_000_000));
+    let mut sizes = Vec::new();
+    for _ in 0..2 {
+        let mut stream = &frame[..];
+        sizes.clear();
+        while frames.next().unwrap().is_none() {
+            sizes.push(read(&mut frames, &mut stream));
+        }
+    }
+    assert_eq!(sizes, [MIN_READ_BYTES, frame.len() + SLACK_BYTES]);
+    let (mut silent, _other_end) = tokio::io::duplex(1);
+    read(&mut frames, &mut silent);
+    assert_eq!(frames.buffer.capacity(), 0);
+}

@@ -1,0 +1,90 @@
+//! [`Replies`]: what a connection owes its client, in the order of the requests.
+
+use std::collections::VecDeque;
+use std::task::{Context, Poll};
+
+use protocol::Segment;
+
+use super::CloseReason;
+use super::output::Output;
+use super::reply::{Reply, ReplyFuture};
+
+/// Replies that a connection may owe before it handles no further request. Kafka's clients keep 5 in flight, librdkafka up to
+/// 1,000; what is above waits in the socket.
+const MAX_PENDING_REPLIES: usize = 128;
+
+/// Likewise the bytes of responses that are made and not written: a client that does not read gets no more made.
+const MAX_UNWRITTEN_BYTES: usize = 64 * 1024;
+
+/// A reply that cannot be written yet.
+enum Pending {
+    Ready(Vec<Segment>),
+    /// A produce that waits for its commit.
+    Waiting(ReplyFuture),
+    Exclusive(ReplyFuture),
+}
+
+/// The replies that have not left.
+#[derive(Default)]
+pub(super) struct Replies {
+    pending: VecDeque<Pending>,
+    /// The bytes of those in `pending` that are ready.
+    ready_bytes: usize,
+    pub(super) output: Output,
+}
+
+impl Replies {
+    /// Takes the reply to the next request.
+    pub(super) fn push(&mut self, reply: Reply) -> Result<(), CloseReason> {
+        match reply {
+            Reply::Now(segments) if self.pending.is_empty() => self.output.push(segments),
+            Reply::Now(segments) => {
+                self.ready_bytes += segments.iter().map(Segment::len).sum::<usize>();
+                self.pending.push_back(Pending::Ready(segments));
+            }
+            Reply::Nothing => {}
+            Reply::Later(future) => self.pending.push_back(Pending::Waiting(future)),
+            Reply::Exclusive(future) => self.pending.push_back(Pending::Exclusive(future)),
+            Reply::Close(reason) => return Err(reason),
+        }
+        Ok(())
+    }
+
+    /// Moves the replies at the head that are ready to the output. Replies behind it that wait for the disk make progress as well, because
+    /// the flusher, not this task, does the work; only the head needs to be polled.
+    pub(super) fn collect(&mut self, cx: &mut Context<'_>) -> Result<(), CloseReason> {
+        while let Some(head) = self.pending.front_mut() {
+            let segments = match head {
+                Pending::Ready(segments) => {
+                    self.ready_bytes -= segments.iter().map(Segment::len).sum::<usize>();
+                    std::mem::take(segments)
+                }
+                Pending::Waiting(future) | Pending::Exclusive(future) => {
+                    let Poll::Ready(reply) = future.as_mut().poll(cx) else { break };
+                    reply?
+                }
+            };
+            self.pending.pop_front();
+            self.output.push(segments);
+        }
+        Ok(())
+    }
+
+    /// True while no further request may be handled.
+    pub(super) fn is_full(&self) -> bool {
+        self.pending.len() >= MAX_PENDING_REPLIES
+            || self.ready_bytes + self.output.unwritten() > MAX_UNWRITTEN_BYTES
+            || matches!(self.pending.back(), Some(Pending::Exclusive(_)))
+    }
+
+    /// Whether a reply is not made yet.
+    pub(super) fn has_pending(&self) -> bool {
+        !self.pending.is_empty()
+    }
+
+    /// Whether something is owed besides the end of a long poll.
+    pub(super) fn has_more_than_a_long_poll(&self) -> bool {
+        let is_exclusive = |reply: &Pending| matches!(reply, Pending::Exclusive(_));
+        !self.output.is_empty() || !self.pending.iter().all(is_exclusive)
+    }
+}

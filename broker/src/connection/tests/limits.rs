@@ -1,0 +1,85 @@
+//! What a connection does for its session, and with clients that send or read too much or too little.
+
+use super::*;
+
+async fn before_login(script: Script) -> (TcpStream, JoinHandle<CloseReason>) {
+    connect_with(script, limits(), SecurityProtocol::SaslPlaintext, CancellationToken::new()).await
+}
+
+#[tokio::test]
+async fn frames_are_small_until_the_login() {
+    let (mut client, server) = before_login(Script::default()).await;
+    send(&mut client, &[b'a'; 17]).await;
+    assert!(matches!(server.await.unwrap(), CloseReason::FrameLength { len: 17, max: 16 }));
+
+    let (mut client, _server) = before_login(Script::default()).await;
+    send(&mut client, b"in").await;
+    send(&mut client, &[b'a'; 17]).await;
+    assert_eq!(receive(&mut client).await, b"in");
+    assert_eq!(receive(&mut client).await.len(), 17);
+}
+
+#[tokio::test]
+async fn a_session_that_closes_answers_first_and_handles_nothing_more() {
+    let script = Script::default();
+    let calls = Arc::clone(&script.calls);
+    script.gate.notify_one();
+    let (mut client, server) = connect(script).await;
+    client.write_all(b"\0\0\0\x01c\0\0\0\x01n").await.unwrap();
+    assert_eq!(receive(&mut client).await, b"c");
+    assert!(matches!(server.await.unwrap(), CloseReason::Idle));
+    assert_eq!(calls.load(Ordering::Relaxed), 1);
+}
+
+#[tokio::test]
+async fn a_pause_holds_back_requests_but_no_response() {
+    let script = Script::default();
+    let calls = Arc::clone(&script.calls);
+    let (mut client, _server) = connect(script).await;
+    client.write_all(b"\0\0\0\x01p\0\0\0\x02pp\0\0\0\x01n").await.unwrap();
+    assert_eq!(receive(&mut client).await, b"p");
+    assert_eq!(receive(&mut client).await, b"pp");
+    assert_eq!(calls.load(Ordering::Relaxed), 2);
+}
+
+#[tokio::test]
+async fn a_client_that_does_not_read_gets_no_further_responses_made() {
+    let file = tempfile::tempfile().unwrap();
+    file.set_len(1 << 30).unwrap();
+    let script = Script { file: Some(Arc::new(file)), ..Script::default() };
+    let calls = Arc::clone(&script.calls);
+    let (mut client, _server) = connect(script).await;
+    client.write_all(&b"\0\0\0\x01f".repeat(100)).await.unwrap();
+    assert_eq!(client.read_u32().await.unwrap(), 1 << 30);
+    assert_eq!(calls.load(Ordering::Relaxed), 1);
+}
+
+#[tokio::test]
+async fn frames_that_are_larger_than_the_budget_all_arrive() {
+    const FRAME_BYTES: usize = 1_000_000;
+    let metrics = ConnectionMetrics::default();
+    let budget = Arc::new(Budget::new(FRAME_BYTES, &metrics));
+    let limits = Limits { max_frame_bytes: FRAME_BYTES, budget, ..limits() };
+    let exchange = async || {
+        let (plain, open) = (SecurityProtocol::Plaintext, CancellationToken::new());
+        let (mut client, _server) =
+            connect_with(Script::default(), limits.clone(), plain, open).await;
+        client.write_u32(FRAME_BYTES as u32).await.unwrap();
+        for _ in 0..10 {
+            client.write_all(&vec![b'a'; FRAME_BYTES / 10]).await.unwrap();
+            tokio::task::yield_now().await;
+            // The pool, and one frame beyond it.
+            assert!(metrics.receiving_bytes.get() <= (FRAME_BYTES / 2 + FRAME_BYTES + 100) as i64);
+        }
+        receive(&mut client).await.len()
+    };
+    let lengths = futures_util::future::join_all((0..10).map(|_| exchange())).await;
+    assert_eq!(lengths, [FRAME_BYTES; 10]);
+    assert!(metrics.budget_waits.get() > 0);
+    assert_eq!(metrics.receiving_bytes.get(), 0);
+}
+
+#[test]
+fn a_connection_is_small() {
+    assert!(size_of::<Connection<'_, Script>>() <= 768, "{}", size_of::<Connection<'_, Script>>());
+}

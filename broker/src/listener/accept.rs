@@ -1,0 +1,103 @@
+//! [`Port`]: accepts the connections of one listener and gives each a task.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::net::{TcpListener, TcpStream};
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+use super::addresses::Addresses;
+use super::limits::{Admission, Caller, ConnectionLimits};
+use super::newcomers::Newcomers;
+use super::serving::Serving;
+use super::slots::{Open, Slot};
+use crate::connection::Service;
+
+/// How often it is looked whether a further connection may be accepted, as long as none ends: limits change.
+const ROOM_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Pause after an accept that failed for want of descriptors or memory: trying at once again would only burn CPU.
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
+
+/// One listener's socket, and what limits its connections.
+pub(super) struct Port<S> {
+    pub(super) socket: TcpListener,
+    pub(super) serving: Arc<Serving<S>>,
+    /// The connections of all listeners.
+    pub(super) all: Arc<Open>,
+    /// Those of this one, and its own limits.
+    pub(super) own: (Arc<Open>, ConnectionLimits),
+    /// The limits of all listeners together keep nobody from this one.
+    pub(super) is_protected: bool,
+    pub(super) newcomers: Arc<Newcomers>,
+    pub(super) addresses: Addresses,
+}
+
+impl<S: Service> Port<S> {
+    /// Accepts until it is dropped; connections run in `tasks`, until `shutdown`.
+    pub(super) async fn run(mut self, tasks: &TaskTracker, shutdown: &CancellationToken) {
+        let protocol = self.serving.protocol;
+        let has_login = protocol.has_tls() || protocol.has_sasl();
+        for number in 0..u64::MAX {
+            let (stream, peer) = self.accept().await;
+            let Some((slots, wait)) = self.admit(peer).await else { continue };
+            let close = shutdown.child_token();
+            let newcomer =
+                has_login.then(|| self.newcomers.add(number, close.clone(), Instant::now()));
+            let serving = Arc::clone(&self.serving);
+            tasks.spawn(async move {
+                serving.serve((stream, peer), wait, newcomer, &close).await;
+                drop(slots);
+            });
+        }
+    }
+
+    /// The next connection, once there is room for it. Until then it waits in the system's queue.
+    async fn accept(&self) -> (TcpStream, SocketAddr) {
+        loop {
+            while !self.has_room() {
+                tokio::time::timeout(ROOM_INTERVAL, self.all.ended()).await.ok();
+            }
+            match self.socket.accept().await {
+                Ok(accepted) => return accepted,
+                Err(error) => tracing::warn!(%error, "failed to accept a connection"),
+            }
+            tokio::time::sleep(ACCEPT_RETRY_DELAY).await;
+        }
+    }
+
+    fn has_room(&self) -> bool {
+        let has_room = if self.is_protected {
+            self.own.0.has_room(&self.own.1)
+        } else {
+            self.all.has_room(&self.serving.service.connection_limits())
+        };
+        has_room && self.newcomers.make_room(Instant::now())
+    }
+
+    /// Counts a connection and says how long it has to wait, unless a limit refuses it.
+    async fn admit(&mut self, peer: SocketAddr) -> Option<([Slot; 2], Duration)> {
+        let service = &self.serving.service;
+        let allowed = service.connection_limits();
+        self.addresses.read(&allowed.overrides).await;
+        let ip = peer.ip().to_canonical();
+        let caller =
+            Caller { ip, most: usize::MAX, is_node: service.is_node(ip), is_protected: false };
+        let most = self.addresses.most(ip, allowed.per_ip);
+        let of_all = Caller { most, is_protected: self.is_protected, ..caller };
+        let admitted = self.own.0.admit(caller, &self.own.1).and_then(|(own, own_wait)| {
+            let (all, wait) = self.all.admit(of_all, &allowed)?;
+            Ok(([own, all], wait.max(own_wait)))
+        });
+        if let Err(refusal) = &admitted {
+            if *refusal == (Admission::Refused { is_to_be_reported: true }) {
+                tracing::warn!(%ip, "refused a connection: there are as many as max.connections, max.connections.per.ip or max.connection.creation.rate allow");
+            }
+            service.refused();
+        }
+        admitted.ok()
+    }
+}

@@ -1,0 +1,106 @@
+//! [`Serving`]: what a connection's task does from the accept to the end.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use protocol::Str;
+use tokio::net::TcpStream;
+use tokio::time::{Instant, sleep, timeout_at};
+use tokio_util::sync::CancellationToken;
+use transport::tls::{Acceptor, HandshakeError};
+use transport::{SecurityProtocol, Stream};
+
+use super::Newcomer;
+use crate::connection::{CloseReason, Connection, Limits, Service};
+use crate::metrics::Metrics;
+use crate::session::{Identity, Proof, Session};
+
+/// What the connections of one listener share.
+pub(super) struct Serving<S> {
+    pub(super) name: Str,
+    pub(super) protocol: SecurityProtocol,
+    /// If the protocol has TLS.
+    pub(super) acceptor: Option<Acceptor>,
+    pub(super) service: Arc<S>,
+    pub(super) limits: Limits,
+    pub(super) metrics: Arc<Metrics>,
+}
+
+impl<S: Service> Serving<S> {
+    /// Serves a connection after `wait`, until it ends or `close` is cancelled.
+    pub(super) async fn serve(
+        &self,
+        (socket, peer): (TcpStream, SocketAddr),
+        wait: Duration,
+        newcomer: Option<Newcomer>,
+        close: &CancellationToken,
+    ) {
+        let deadline = newcomer.as_ref().map(|newcomer| newcomer.deadline);
+        // Boxed, so that the task does not keep the room for it.
+        let beginning =
+            Box::pin(close.run_until_cancelled(self.begin(socket, peer, wait, deadline)));
+        let mut connection = match beginning.await.unwrap_or(Err(CloseReason::Shutdown)) {
+            Ok(begun) => Connection::new(begun, newcomer, &self.service, &self.limits),
+            Err(reason) => return self.report_end(peer, &reason),
+        };
+        self.metrics.connections.inc();
+        let reason = connection.run(close).await;
+        self.metrics.connections.dec();
+        self.report_end(peer, &reason);
+    }
+
+    async fn begin(
+        &self,
+        socket: TcpStream,
+        peer: SocketAddr,
+        wait: Duration,
+        deadline: Option<Instant>,
+    ) -> Result<(Stream, Session), CloseReason> {
+        if let Some(hold) = self.service.connection_refusal(peer.ip().to_canonical()) {
+            self.service.refused();
+            sleep(hold).await;
+            return Err(CloseReason::ConnectionQuota);
+        }
+        if !wait.is_zero() {
+            sleep(wait).await;
+        }
+        // Responses are whole when they are written: waiting for more to send would only delay them.
+        socket.set_nodelay(true)?;
+        let mut identity = Identity::anonymous(self.name.clone(), self.protocol, peer);
+        let Some(acceptor) = &self.acceptor else {
+            return Ok((socket.into(), Session::new(identity)));
+        };
+        let accepted = timeout_at(deadline.unwrap_or_else(Instant::now), acceptor.accept(socket));
+        let accepted = accepted.await.map_err(|_| CloseReason::NoLogin)??;
+        if accepted.stream.as_plain().is_some() {
+            identity.protocol = SecurityProtocol::Plaintext;
+        }
+        // With SASL a certificate only lets a client try to log in.
+        if let Some(principal) = accepted.principal.filter(|_| !self.protocol.has_sasl()) {
+            (identity.principal, identity.proof) = (principal, Proof::Credentials);
+        }
+        Ok((accepted.stream, Session::new(identity)))
+    }
+
+    /// Clients come and go; only what a person may want to look into is above debug level.
+    fn report_end(&self, peer: SocketAddr, reason: &CloseReason) {
+        let (listener, metrics) = (&*self.name, &self.metrics.network);
+        match reason {
+            CloseReason::Handshake(error) if !matches!(error, HandshakeError::Io(_)) => {
+                metrics.failed_handshakes.inc();
+            }
+            CloseReason::NoLogin | CloseReason::StalledFrame | CloseReason::SlowReader => {
+                metrics.slow_connections.inc();
+            }
+            CloseReason::FrameLength { .. }
+            | CloseReason::Malformed(_)
+            | CloseReason::NotServed { .. } => {}
+            CloseReason::Response(_) => {
+                return tracing::error!(%peer, listener, "closed a connection: {reason}");
+            }
+            _ => return tracing::debug!(%peer, listener, "connection ended: {reason}"),
+        }
+        tracing::info!(%peer, listener, "closed a connection: {reason}");
+    }
+}

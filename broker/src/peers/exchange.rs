@@ -1,0 +1,69 @@
+//! The task of a connection to a peer.
+
+use std::collections::HashMap;
+use std::future::poll_fn;
+use std::io;
+
+use bytes::{Bytes, BytesMut};
+use protocol::frame;
+use tokio::io::{AsyncWrite, AsyncWriteExt};
+use tokio::sync::{mpsc, oneshot};
+use transport::Stream;
+
+use crate::connection::Frames;
+
+/// A request on its way to the connection's task.
+#[derive(Debug)]
+pub(super) struct Outgoing {
+    pub(super) correlation_id: i32,
+    pub(super) frame: Bytes,
+    pub(super) answer: oneshot::Sender<Bytes>,
+}
+
+/// Writes requests and hands answers out until the connection ends or nobody can use it any more. The error is that of a read.
+pub(super) async fn serve(
+    stream: Stream,
+    mut requests: mpsc::Receiver<Outgoing>,
+    max_frame_bytes: usize,
+) -> io::Result<()> {
+    let mut frames = Frames::new(max_frame_bytes);
+    let (mut output, mut is_flushed) = (BytesMut::new(), true);
+    let mut pending: HashMap<i32, oneshot::Sender<Bytes>> = HashMap::new();
+    let (mut reader, mut writer) = tokio::io::split(stream);
+    loop {
+        while let Some(frame) = frames.next().map_err(io::Error::other)? {
+            let id = frame::response_correlation_id(&frame).ok();
+            // An answer that nobody asked for: the two sides no longer agree on where frames begin.
+            let Some(answer) = id.and_then(|id| pending.remove(&id)) else { return Ok(()) };
+            // Whoever asked may have given up.
+            answer.send(frame).ok();
+        }
+        let capacity = frames.wanted_capacity();
+        tokio::select! {
+            request = requests.recv(), if output.len() < max_frame_bytes => {
+                // `None`: the link has dropped this connection, and nobody waits for an answer on it.
+                let Some(request) = request else { return Ok(()) };
+                output.extend_from_slice(&request.frame);
+                is_flushed = false;
+                pending.insert(request.correlation_id, request.answer);
+            }
+            written = write(&mut writer, &mut output), if !is_flushed => {
+                if written.is_err() {
+                    return Ok(());
+                }
+                is_flushed = true;
+            }
+            read = poll_fn(|cx| frames.poll_read(cx, &mut reader, capacity)) => {
+                if read? == 0 {
+                    return Ok(());
+                }
+            }
+        }
+    }
+}
+
+/// Takes from `output` what it has written, so it may be cancelled.
+async fn write(writer: &mut (impl AsyncWrite + Unpin), output: &mut BytesMut) -> io::Result<()> {
+    writer.write_all_buf(output).await?;
+    writer.flush().await
+}

@@ -1,0 +1,71 @@
+//! [`LinkSecurity`]: TLS and the login on connections to other nodes.
+
+use transport::{ClientSecurity, Properties, SecurityProtocol, SettingsError};
+
+/// How this node secures its connections to one listener of the others. The default is plain text.
+#[derive(Debug, Clone)]
+pub(crate) struct LinkSecurity {
+    /// With an error no connection is made. A node that is alone starts all the same.
+    pub(crate) client: Result<ClientSecurity, String>,
+    /// `ssl.allow.plaintext`: a node that does not speak TLS yet is asked in plain text.
+    pub(super) falls_back: bool,
+}
+
+impl Default for LinkSecurity {
+    fn default() -> Self {
+        Self { client: Ok(ClientSecurity::default()), falls_back: false }
+    }
+}
+
+impl LinkSecurity {
+    /// From the protocol and the properties of the listener `name`; `mechanism_key` is the config that names the SASL mechanism.
+    pub(crate) fn new(
+        (name, protocol): (&str, SecurityProtocol),
+        listener: &Properties,
+        mechanism_key: &str,
+    ) -> Self {
+        let client = ClientSecurity::from_properties(&as_client(protocol, listener, mechanism_key));
+        let hint =
+            if protocol.has_sasl() { format!(" (see {mechanism_key})") } else { String::new() };
+        let refusal = |error: SettingsError| {
+            format!("connections to the listener {name} of other nodes{hint}: {error}")
+        };
+        let allows = listener.get("ssl.allow.plaintext");
+        let allows = allows.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
+        Self { client: client.map_err(refusal), falls_back: allows && protocol.has_tls() }
+    }
+}
+
+/// A client's keys: the listener's, with those of the mechanism laid over them without its prefix.
+fn as_client(protocol: SecurityProtocol, listener: &Properties, mechanism_key: &str) -> Properties {
+    let mechanism = listener.get(mechanism_key).map_or("GSSAPI", |name| name.trim());
+    let prefix = format!("{}.", mechanism.to_ascii_lowercase());
+    let mut client = listener.clone();
+    for (key, value) in listener {
+        if let Some(key) = key.strip_prefix(&prefix) {
+            client.insert(key.to_owned(), value.clone());
+        }
+    }
+    client.insert("security.protocol".to_owned(), protocol.name().to_owned());
+    client.insert("sasl.mechanism".to_owned(), mechanism.to_owned());
+    client
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_logs_in_with_the_entry_of_its_mechanism() {
+        let entry = r#"org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b";"#;
+        let mut listener =
+            Properties::from([("plain.sasl.jaas.config".to_owned(), entry.to_owned())]);
+        let key = "sasl.mechanism.inter.broker.protocol";
+        let of = |listener: &Properties| {
+            LinkSecurity::new(("INSIDE", SecurityProtocol::SaslPlaintext), listener, key).client
+        };
+        assert!(of(&listener).unwrap_err().contains(key));
+        listener.insert(key.to_owned(), "PLAIN".to_owned());
+        assert_eq!(of(&listener).unwrap().protocol(), SecurityProtocol::SaslPlaintext);
+    }
+}
