@@ -6,13 +6,14 @@ use bytes::Bytes;
 use protocol::messages::{
     ApiVersionsResponse, SaslAuthenticateRequest, SaslHandshakeRequest, SaslHandshakeResponse,
 };
-use protocol::{ApiKey, Decoder, ErrorCode, Message, Str};
+use protocol::{ApiKey, Decoder, ErrorCode, Str};
 use ring::rand::{SystemRandom, generate};
 use security::sasl::Refusal;
 
 use super::accounts::Known;
 use super::machine::{Framing, Route};
-use super::turn::{FAILED, Head, Turn};
+use super::turn::{FAILED, Turn};
+use super::wire::{Head, read};
 use super::{audit, is_current};
 use crate::connection::{CloseReason, Reply};
 use crate::context::Broker;
@@ -116,10 +117,4 @@ fn interruption(
         _ => Err(CloseReason::Login(WHY)),
     };
     turn.refuse(session, answer)
-}
-
-fn read<R: Message>(frame: &Bytes) -> Result<(Head, R), CloseReason> {
-    let mut decoder = Decoder::new(frame.clone());
-    let head = Head::read(&mut decoder)?;
-    Ok((head, R::decode(&mut decoder, head.version)?))
 }

@@ -1,21 +1,17 @@
 //! [`KeySource`]: an identity provider's public keys, kept up to date.
 
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use reqwest::Url;
 use security::sasl::oauth::{KeySet, Token};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
 use transport::Properties;
 
+use super::key_place::{Place, TIMEOUT, read};
 use super::settings::Settings;
 
 pub(super) const URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
-const MAX_BYTES: usize = 1 << 20;
-/// So long a request for the keys may take, and so long a login waits for it.
-const TIMEOUT: Duration = Duration::from_secs(5);
 const MIN_PAUSE: Duration = Duration::from_millis(10);
 
 #[derive(Debug)]
@@ -27,12 +23,6 @@ pub(super) struct KeySource {
     max_backoff: Duration,
     known: watch::Sender<Known>,
     wanted: Notify,
-}
-
-#[derive(Debug)]
-enum Place {
-    File(PathBuf),
-    Web(reqwest::Client, Url),
 }
 
 #[derive(Debug)]
@@ -116,57 +106,4 @@ impl KeySource {
             timeout(self.refresh, wanted).await.ok();
         }
     }
-}
-
-impl Place {
-    fn of(url: &str, options: &Properties) -> Result<Self, String> {
-        let url = Url::parse(url).map_err(|error| error.to_string())?;
-        match url.scheme() {
-            "file" => url.to_file_path().map(Self::File).map_err(|()| "it is no path".to_owned()),
-            "http" | "https" => {
-                let client = transport::http::client(options).map_err(|error| error.to_string())?;
-                // A redirection could lead from https to http.
-                let client = client.timeout(TIMEOUT).redirect(reqwest::redirect::Policy::none());
-                Ok(Self::Web(client.build().map_err(causes)?, url))
-            }
-            _ => Err("it begins with none of https:, http: and file:".to_owned()),
-        }
-    }
-
-    async fn load(&self) -> Result<KeySet, String> {
-        match self {
-            Self::File(path) => {
-                let path = path.clone();
-                tokio::task::spawn_blocking(move || read(&path)).await.map_err(|e| e.to_string())?
-            }
-            Self::Web(client, url) => download(client, url).await,
-        }
-    }
-}
-
-fn read(path: &Path) -> Result<KeySet, String> {
-    let json = std::fs::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
-    KeySet::parse(&json).map_err(|error| format!("{}: {error}", path.display()))
-}
-
-async fn download(client: &reqwest::Client, url: &Url) -> Result<KeySet, String> {
-    let mut response = client.get(url.clone()).send().await.map_err(causes)?;
-    if !response.status().is_success() {
-        return Err(format!("the answer is {}", response.status()));
-    }
-    let mut json = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(causes)? {
-        json.extend_from_slice(&chunk);
-        if json.len() > MAX_BYTES {
-            return Err(format!("the answer has more than {MAX_BYTES} bytes"));
-        }
-    }
-    KeySet::parse(&json).map_err(|error| error.to_string())
-}
-
-/// Without the address, which may have a password.
-fn causes(error: reqwest::Error) -> String {
-    let error: &dyn std::error::Error = &error.without_url();
-    let causes = std::iter::successors(Some(error), |&error| error.source());
-    causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }

@@ -3,11 +3,11 @@
 //! | module | what |
 //! |---|---|
 //! | [`machine`] | where one connection is in its login, and which request may come next |
-//! | [`frames`], [`turn`] | from frames to that machine, and back |
+//! | [`frames`], [`turn`], [`wire`] | from frames to that machine, and back |
 //! | [`accounts`] | the users, tokens and keys that this node knows |
 //! | [`password`] | a password that comes over HTTP |
 //! | [`settings`], [`oauth`], [`jaas_file`] | what a listener is configured with |
-//! | [`key_source`] | an identity provider's keys |
+//! | [`key_source`], [`key_place`] | an identity provider's keys |
 //! | [`audit`] | the log and the count of logins |
 //! | [`duties`] | what is done by the clock |
 //!
@@ -18,12 +18,14 @@ mod audit;
 pub(crate) mod duties;
 mod frames;
 pub(crate) mod jaas_file;
+mod key_place;
 mod key_source;
 mod machine;
 mod oauth;
 mod password;
 mod settings;
 mod turn;
+mod wire;
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;

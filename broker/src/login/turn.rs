@@ -6,49 +6,26 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
-use protocol::messages::SaslAuthenticateResponse;
-use protocol::{ApiKey, Decoder, ErrorCode, Message, Segment, Str, frame};
 use security::sasl::{Mechanism, Refusal, ServerExchange};
 use tokio::time::sleep;
 
 use super::accounts::Known;
-use super::machine::{Answer, Login, Times};
+use super::machine::{Login, Times};
 use super::settings::ListenerLogin;
+use super::wire::{Encoded, Head, accepted, refused};
 use super::{audit, is_current};
 use crate::connection::{CloseReason, Reply};
 use crate::context::Broker;
-use crate::dispatch::encode;
 use crate::session::{Identity, Session};
 
 pub(super) const FAILED: &str = "the login has failed";
 /// A client whose connection ends without an answer tries again; one that is refused gives up.
 const NOT_YET: &str = "the login cannot be checked yet";
 
-/// A response, or why the connection ends without one.
-type Encoded = Result<Vec<Segment>, CloseReason>;
-
 pub(super) struct Turn {
     pub(super) broker: Arc<Broker>,
     pub(super) login: Arc<Mutex<Login>>,
     pub(super) identity: Arc<Identity>,
-}
-
-/// What a response repeats of its request.
-#[derive(Clone, Copy)]
-pub(super) struct Head {
-    pub(super) version: i16,
-    correlation_id: i32,
-}
-
-impl Head {
-    pub(super) fn read(decoder: &mut Decoder) -> Result<Self, CloseReason> {
-        let header = frame::decode_request_header(decoder)?;
-        Ok(Self { version: header.api_version, correlation_id: header.correlation_id })
-    }
-
-    pub(super) fn answer(self, key: ApiKey, response: &impl Message) -> Encoded {
-        encode(key, self.version, self.correlation_id, response)
-    }
 }
 
 impl Turn {
@@ -147,32 +124,4 @@ impl Turn {
             (Err(_), None) => Err(Err(CloseReason::Login(FAILED))),
         }
     }
-}
-
-fn accepted(head: Option<Head>, Answer { bytes, lifetime_ms }: Answer) -> Encoded {
-    let Some(head) = head else {
-        let length = (bytes.len() as u32).to_be_bytes();
-        return Ok(vec![Segment::Bytes([&length[..], &bytes[..]].concat().into())]);
-    };
-    let response = SaslAuthenticateResponse {
-        error_code: 0,
-        error_message: None,
-        auth_bytes: bytes.into(),
-        session_lifetime_ms: i64::try_from(lifetime_ms).unwrap_or(i64::MAX),
-    };
-    head.answer(ApiKey::SaslAuthenticate, &response)
-}
-
-fn refused(head: Head, refusal: Refusal, login: &Login) -> Encoded {
-    let message = refusal.message.unwrap_or_else(|| {
-        let again = if login.proved().is_some() { "re-" } else { "" };
-        let mechanism = login.mechanism().map_or("", Mechanism::name);
-        format!("Authentication failed during {again}authentication due to invalid credentials with SASL mechanism {mechanism}")
-    });
-    let response = SaslAuthenticateResponse {
-        error_code: ErrorCode::SASL_AUTHENTICATION_FAILED.0,
-        error_message: Some(Str::from(message)),
-        ..Default::default()
-    };
-    head.answer(ApiKey::SaslAuthenticate, &response)
 }

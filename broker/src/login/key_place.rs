@@ -1,0 +1,71 @@
+//! [`Place`]: the file or web address of an identity provider's keys.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use reqwest::Url;
+use security::sasl::oauth::KeySet;
+use transport::Properties;
+
+const MAX_BYTES: usize = 1 << 20;
+/// So long a request for the keys may take, and so long a login waits for it.
+pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
+
+#[derive(Debug)]
+pub(super) enum Place {
+    File(PathBuf),
+    Web(reqwest::Client, Url),
+}
+
+impl Place {
+    pub(super) fn of(url: &str, options: &Properties) -> Result<Self, String> {
+        let url = Url::parse(url).map_err(|error| error.to_string())?;
+        match url.scheme() {
+            "file" => url.to_file_path().map(Self::File).map_err(|()| "it is no path".to_owned()),
+            "http" | "https" => {
+                let client = transport::http::client(options).map_err(|error| error.to_string())?;
+                // A redirection could lead from https to http.
+                let client = client.timeout(TIMEOUT).redirect(reqwest::redirect::Policy::none());
+                Ok(Self::Web(client.build().map_err(causes)?, url))
+            }
+            _ => Err("it begins with none of https:, http: and file:".to_owned()),
+        }
+    }
+
+    pub(super) async fn load(&self) -> Result<KeySet, String> {
+        match self {
+            Self::File(path) => {
+                let path = path.clone();
+                tokio::task::spawn_blocking(move || read(&path)).await.map_err(|e| e.to_string())?
+            }
+            Self::Web(client, url) => download(client, url).await,
+        }
+    }
+}
+
+pub(super) fn read(path: &Path) -> Result<KeySet, String> {
+    let json = std::fs::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
+    KeySet::parse(&json).map_err(|error| format!("{}: {error}", path.display()))
+}
+
+async fn download(client: &reqwest::Client, url: &Url) -> Result<KeySet, String> {
+    let mut response = client.get(url.clone()).send().await.map_err(causes)?;
+    if !response.status().is_success() {
+        return Err(format!("the answer is {}", response.status()));
+    }
+    let mut json = Vec::new();
+    while let Some(chunk) = response.chunk().await.map_err(causes)? {
+        json.extend_from_slice(&chunk);
+        if json.len() > MAX_BYTES {
+            return Err(format!("the answer has more than {MAX_BYTES} bytes"));
+        }
+    }
+    KeySet::parse(&json).map_err(|error| error.to_string())
+}
+
+/// Without the address, which may have a password.
+fn causes(error: reqwest::Error) -> String {
+    let error: &dyn std::error::Error = &error.without_url();
+    let causes = std::iter::successors(Some(error), |&error| error.source());
+    causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
+}

@@ -1,0 +1,66 @@
+//! The requests and responses of a login as frames.
+
+use bytes::Bytes;
+use protocol::messages::SaslAuthenticateResponse;
+use protocol::{ApiKey, Decoder, ErrorCode, Message, Segment, Str, frame};
+use security::sasl::{Mechanism, Refusal};
+
+use super::machine::{Answer, Login};
+use crate::connection::CloseReason;
+use crate::dispatch::encode;
+
+/// A response, or why the connection ends without one.
+pub(super) type Encoded = Result<Vec<Segment>, CloseReason>;
+
+/// What a response repeats of its request.
+#[derive(Clone, Copy)]
+pub(super) struct Head {
+    pub(super) version: i16,
+    correlation_id: i32,
+}
+
+impl Head {
+    pub(super) fn read(decoder: &mut Decoder) -> Result<Self, CloseReason> {
+        let header = frame::decode_request_header(decoder)?;
+        Ok(Self { version: header.api_version, correlation_id: header.correlation_id })
+    }
+
+    pub(super) fn answer(self, key: ApiKey, response: &impl Message) -> Encoded {
+        encode(key, self.version, self.correlation_id, response)
+    }
+}
+
+pub(super) fn read<R: Message>(frame: &Bytes) -> Result<(Head, R), CloseReason> {
+    let mut decoder = Decoder::new(frame.clone());
+    let head = Head::read(&mut decoder)?;
+    Ok((head, R::decode(&mut decoder, head.version)?))
+}
+
+/// Without a `head` the answer is raw.
+pub(super) fn accepted(head: Option<Head>, Answer { bytes, lifetime_ms }: Answer) -> Encoded {
+    let Some(head) = head else {
+        let length = (bytes.len() as u32).to_be_bytes();
+        return Ok(vec![Segment::Bytes([&length[..], &bytes[..]].concat().into())]);
+    };
+    let response = SaslAuthenticateResponse {
+        error_code: 0,
+        error_message: None,
+        auth_bytes: bytes.into(),
+        session_lifetime_ms: i64::try_from(lifetime_ms).unwrap_or(i64::MAX),
+    };
+    head.answer(ApiKey::SaslAuthenticate, &response)
+}
+
+pub(super) fn refused(head: Head, refusal: Refusal, login: &Login) -> Encoded {
+    let message = refusal.message.unwrap_or_else(|| {
+        let again = if login.proved().is_some() { "re-" } else { "" };
+        let mechanism = login.mechanism().map_or("", Mechanism::name);
+        format!("Authentication failed during {again}authentication due to invalid credentials with SASL mechanism {mechanism}")
+    });
+    let response = SaslAuthenticateResponse {
+        error_code: ErrorCode::SASL_AUTHENTICATION_FAILED.0,
+        error_message: Some(Str::from(message)),
+        ..Default::default()
+    };
+    head.answer(ApiKey::SaslAuthenticate, &response)
+}
