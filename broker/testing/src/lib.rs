@@ -3,6 +3,7 @@
 //! It must not know those crates. It is a dev-dependency only, and panics where a test cannot go on.
 
 pub mod certificates;
+pub mod protected;
 mod watchdog;
 
 use std::net::SocketAddr;

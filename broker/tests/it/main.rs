@@ -1,6 +1,7 @@
 //! The broker over real sockets.
 
 mod admin;
+mod admin_login;
 mod authorization;
 mod cluster;
 mod cluster_protocol;

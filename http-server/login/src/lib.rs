@@ -12,6 +12,8 @@
 mod brokers;
 mod rights;
 mod settings;
+#[cfg(test)]
+mod tests;
 
 use axum::Router;
 use axum::http::request::Parts;

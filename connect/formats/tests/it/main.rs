@@ -8,6 +8,7 @@ mod failures;
 mod json;
 mod platform;
 mod properties;
+mod protected;
 mod protobuf;
 mod random;
 mod support;

@@ -1,0 +1,102 @@
+//! The admin port of a broker whose inter-broker listener has TLS.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use broker::{Broker, BrokerConfig, BrokerHandle};
+use broker_testing::certificates::{Authority, Properties, with};
+use broker_testing::protected::ProtectedBroker;
+use client::{Client, ClientConfig, ClientSecurity};
+use security::Principal;
+use security::acl::{Acl, CLUSTER, Operation, ResourceType};
+use security::sasl::scram::Hash;
+use tempfile::TempDir;
+
+const ASK: &str = "GET /safety/quorum";
+const ACT: &str = "POST /safety/bandwidth";
+
+async fn start(authority: &Authority, more: &[(&str, &str)]) -> (BrokerHandle, TempDir) {
+    let data = TempDir::new().unwrap();
+    let mut config = BrokerConfig::local(data.path());
+    config.admin_listen = Some(SocketAddr::from(([127, 0, 0, 1], 0)));
+    let configs = with(ProtectedBroker::configs(authority), more);
+    let config = configs.iter().fold(config, |all, (key, value)| all.with(key, value));
+    (Broker::start(config).await.unwrap(), data)
+}
+
+/// The status of `METHOD /path`, once the broker serves it.
+async fn status(
+    origin: &str,
+    keys: &Properties,
+    login: Option<(&str, &str)>,
+    request: &str,
+) -> u16 {
+    let (method, path) = request.split_once(' ').unwrap();
+    let http = transport::http::client(keys).unwrap().build().unwrap();
+    let answered = async {
+        loop {
+            let mut request = http.request(method.parse().unwrap(), format!("{origin}{path}"));
+            if let Some((user, password)) = login {
+                request = request.basic_auth(user, Some(password));
+            }
+            match request.send().await.unwrap().status().as_u16() {
+                503 => tokio::time::sleep(Duration::from_millis(20)).await,
+                status => return status,
+            }
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), answered).await.unwrap()
+}
+
+fn origins(broker: &BrokerHandle) -> [String; 2] {
+    ["http", "https"].map(|scheme| format!("{scheme}://{}", broker.admin_addr().unwrap()))
+}
+
+#[tokio::test]
+async fn safety_needs_a_login_with_a_right_on_the_cluster_and_probes_do_not() {
+    let authority = Authority::new("cluster");
+    let (broker, _data) = start(&authority, &[]).await;
+    let (of, trust) = (|user| authority.client(user).inline(), authority.trust());
+    let keys = with(of("admin"), &[("security.protocol", "SSL")]);
+    let security = ClientSecurity::from_properties(&keys).unwrap();
+    let client = Client::with_security(ClientConfig::new(&broker.addr().to_string()), security);
+    let rights = [("ann", Operation::Describe), ("pat", Operation::Alter)]
+        .map(|(user, to)| Acl::allow(&Principal::user(user), to, ResourceType::Cluster, CLUSTER));
+    let admin = client.admin();
+    admin.create_acls(&rights).await.unwrap();
+    admin.upsert_scram_credential("ann", Hash::Sha512, 4096, b"salt", "secret").await.unwrap();
+
+    let [plain, tls] = origins(&broker);
+    let (ann, pat) = (Some(("ann", "secret")), Some(("pat", "p\"a:t")));
+    for (origin, keys, login, request, expected) in [
+        (&plain, &trust, None, "GET /readyz", 200),
+        (&plain, &trust, None, "GET /metrics", 200),
+        (&plain, &trust, pat, ASK, 426),
+        (&tls, &trust, None, ASK, 401),
+        (&tls, &trust, Some(("ann", "wrong")), ASK, 401),
+        (&tls, &trust, ann, ASK, 200),
+        (&tls, &trust, ann, ACT, 403),
+        (&tls, &trust, pat, ACT, 200),
+        (&tls, &of("bob"), None, ASK, 403),
+        (&tls, &of("ann"), None, ASK, 200),
+        (&tls, &of("admin"), None, ACT, 200),
+    ] {
+        let found = status(origin, keys, login, request).await;
+        assert_eq!(found, expected, "{origin} {login:?} {request}");
+    }
+    broker.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+async fn while_the_listener_allows_plaintext_a_request_without_a_login_is_anonymous() {
+    let authority = Authority::new("cluster");
+    for (super_users, expected) in [("User:broker;User:ANONYMOUS", 200), ("User:broker", 403)] {
+        let more =
+            [("listener.name.internal.ssl.allow.plaintext", "true"), ("super.users", super_users)];
+        let (broker, _data) = start(&authority, &more).await;
+        for origin in origins(&broker) {
+            assert_eq!(status(&origin, &authority.trust(), None, ACT).await, expected, "{origin}");
+        }
+        broker.shutdown().await.unwrap();
+    }
+}

@@ -1,0 +1,59 @@
+//! Instances with `rest.authentication=cluster`.
+
+use std::time::Duration;
+
+use broker_testing::protected::ProtectedBroker;
+use client::{Client, ClientConfig, ClientSecurity};
+use registry::RegistryConfig;
+use security::Principal;
+use security::acl::{Acl, Operation, ResourceType};
+use serde_json::json;
+
+use crate::support::{Api, start};
+
+#[tokio::test]
+async fn every_user_reads_and_write_on_a_topic_changes_its_subjects_through_a_follower() {
+    let cluster = ProtectedBroker::start(&[]).await;
+    let security = ClientSecurity::from_properties(&cluster.client_keys("admin")).unwrap();
+    let client = Client::with_security(ClientConfig::new(&cluster.broker.bootstrap()), security);
+    let rights = [("shop", "orders"), ("keeper", "_schemas")].map(|(user, topic)| {
+        Acl::allow(&Principal::user(user), Operation::Write, ResourceType::Topic, topic)
+    });
+    client.admin().create_acls(&rights).await.unwrap();
+    let mut config = RegistryConfig::new(&cluster.broker.bootstrap());
+    config.listen.set_port(0);
+    config.properties = cluster.worker_keys("worker");
+    let (_leader, _) = start(config.clone()).await;
+    let (follower, plain) = start(config).await;
+    plain.until_metric("leader 0").await;
+    let api = |keys| {
+        let http = transport::http::client(&keys).unwrap().timeout(Duration::from_secs(60));
+        Api { url: format!("https://{}", follower.addr()), http: http.build().unwrap() }
+    };
+    let [shop, keeper, reader] =
+        ["shop", "keeper", "reader"].map(|user| api(cluster.client_keys(user)));
+    let nobody = api(cluster.authority.trust());
+
+    let (schema, level) = (json!({ "schema": "\"int\"" }), json!({ "compatibility": "NONE" }));
+    let mode = json!({ "mode": "IMPORT" });
+    for (api, request, body, expected) in [
+        (&plain, "GET /subjects", &schema, 426),
+        (&nobody, "GET /subjects", &schema, 401),
+        (&reader, "POST /subjects/orders-value/versions", &schema, 403),
+        (&shop, "POST /subjects/orders-value/versions", &schema, 200),
+        (&reader, "GET /schemas/ids/1", &schema, 200),
+        (&reader, "POST /subjects/orders-value", &schema, 200),
+        (&reader, "DELETE /subjects/orders-value", &schema, 403),
+        (&shop, "POST /subjects/other-value/versions", &schema, 403),
+        (&shop, "POST /subjects/orders/versions", &schema, 403),
+        (&shop, "PUT /config/orders-key", &level, 200),
+        (&shop, "PUT /config", &level, 403),
+        (&shop, "PUT /mode/orders-key", &mode, 403),
+        (&keeper, "PUT /config", &level, 200),
+        (&keeper, "DELETE /subjects/orders-value", &schema, 200),
+    ] {
+        let (status, answer) = api.send(request, body.to_string()).await;
+        assert_eq!(status, expected, "{request}: {answer}");
+        assert!(status == 200 || answer["error_code"] == status, "{request}: {answer}");
+    }
+}
