@@ -52,6 +52,12 @@ impl TestBroker {
         self.config.listen
     }
 
+    /// The address of one of its listeners, while it runs.
+    pub fn listener_addr(&self, name: &str) -> SocketAddr {
+        let handle = self.handle.as_ref().expect("the broker runs");
+        handle.listener_addr(name).expect("the broker has the listener")
+    }
+
     /// The value of `bootstrap.servers`.
     pub fn bootstrap(&self) -> String {
         self.addr().to_string()

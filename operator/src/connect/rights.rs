@@ -42,14 +42,14 @@ pub(super) async fn of(
         return Ok(Err(Verdict::stalled(Reason::InvalidSpec, problem)));
     }
     let before = live.login.user.as_ref().map(worker::rights_of).unwrap_or_default();
-    if !rights.contains(&before) {
+    if !rights.contains(&before) && !live.pods.is_empty() {
         rights.add(&running(wanted, live, ctx).await.within(&before));
     }
     Ok(Ok(rights))
 }
 
 fn own(wanted: &Wanted) -> Rights {
-    let mut rights = Rights::default();
+    let mut rights = Rights::of_workers();
     let topic = |kind: &str| {
         wanted.config.get(&format!("{kind}.storage.topic")).map_or("", |topic| topic.trim())
     };

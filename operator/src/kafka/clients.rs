@@ -123,6 +123,14 @@ impl KafkaClients {
         self.https(address).filter(|_| is_tls)
     }
 
+    /// Has a cluster reached by this client.
+    #[cfg(test)]
+    pub(crate) fn put(&self, address: &str, client: Client) {
+        let entry =
+            Entry { client: Some(client), read_at: Some(Instant::now()), ..Entry::default() };
+        self.lock().insert(address.to_owned(), entry);
+    }
+
     /// Throws a cluster's client away.
     pub(crate) fn forget(&self, address: &str) {
         self.lock().remove(address);

@@ -7,7 +7,7 @@ use crds::user::AclResourceType::{Group, Topic, TransactionalId};
 use crate::user::Rights;
 
 pub(super) fn of(config: &SchemaRegistryConfig) -> Rights {
-    let mut rights = Rights::default();
+    let mut rights = Rights::of_workers();
     rights.allow(Topic, &config.topic, &[Read, Write, Create, DescribeConfigs]);
     rights.allow(Group, &config.group_id, &[Read]);
     rights.allow(TransactionalId, &format!("schema-registry-{}", config.topic), &[Write]);

@@ -12,7 +12,7 @@ use crate::user::Rights;
 const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
 pub(super) fn of(object: &StreamsApp) -> Rights {
-    let (spec, id, mut rights) = (&object.spec, object.application_id(), Rights::default());
+    let (spec, id, mut rights) = (&object.spec, object.application_id(), Rights::of_workers());
     let tables = spec.tables.iter().map(|table| &*table.topic);
     for topic in spec.sources.iter().map(|source| &*source.topic).chain(tables) {
         rights.allow(Topic, topic, &[Read, DescribeConfigs]);

@@ -21,6 +21,11 @@ const MAX_NAME_BYTES: usize = 249;
 pub(crate) struct Rights(BTreeSet<(AclResourceType, String, AclOperation)>);
 
 impl Rights {
+    /// What all workers need: their REST API reads the ACLs of its callers.
+    pub(crate) fn of_workers() -> Self {
+        Self([(AclResourceType::Cluster, CLUSTER.to_owned(), AclOperation::Describe)].into())
+    }
+
     /// Adds rights. A name that no resource can have gets none, so that it cannot make a User invalid.
     pub(crate) fn allow(&mut self, of: AclResourceType, name: &str, operations: &[AclOperation]) {
         if !name.is_empty() && name.trim_end_matches('*').len() <= MAX_NAME_BYTES {

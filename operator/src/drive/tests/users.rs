@@ -1,4 +1,4 @@
-//! Passes over Users. No broker answers here.
+//! Passes over Users. Only those of [`logins`] have a broker.
 
 use crds::user::resource::User;
 use k8s_openapi::api::core::v1::Secret;
@@ -7,6 +7,9 @@ use k8s_openapi::jiff::Timestamp;
 use super::*;
 use crate::context::Context;
 use crate::pki::authority::{Authority, Requests, secret_name};
+
+mod logins;
+mod rig;
 
 pub(super) const SECRETS: &str = "/api/v1/namespaces/shop/secrets";
 

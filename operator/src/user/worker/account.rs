@@ -3,13 +3,12 @@
 //! It is created and replaced, not applied: an apply would take over a User that somebody has made under that name.
 
 use crds::Reason;
+use crds::user::AuthenticationType;
 use crds::user::resource::{User, UserSpec};
-use crds::user::{AclOperation, AclResourceType, AuthenticationType};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt as _;
-use security::acl::CLUSTER;
 
 use super::{Found, Login};
 use crate::api::{self, ApiFailure};
@@ -78,8 +77,6 @@ pub(crate) async fn apply(
     if let Some(verdict) = found.user.as_ref().and_then(|user| refusal(user, step)) {
         return Ok(Err(verdict));
     }
-    // Their REST API reads the ACLs of its callers.
-    rights.allow(AclResourceType::Cluster, CLUSTER, &[AclOperation::Describe]);
     if let Some(user) = found.user.as_ref().filter(|_| step.has_earlier_pods()) {
         rights.add(&rights_of(user));
     }
