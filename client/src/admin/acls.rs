@@ -25,6 +25,9 @@ impl Admin {
         broker: i32,
         filter: &AclFilter,
     ) -> Result<Vec<Acl>, ClientError> {
+        if self.client.snapshot().node_address(broker).is_none() {
+            self.client.fetch_metadata(Some(&[]), false).await?;
+        }
         decode_all(&self.client.call_node(broker, Lane::SHARED, &describe(filter), i16::MAX).await?)
     }
 

@@ -98,7 +98,7 @@ impl Snapshot {
         Self { nodes: HashMap::new(), topics, fetched }
     }
 
-    pub(super) fn node_address(&self, node: i32) -> Option<String> {
+    pub(crate) fn node_address(&self, node: i32) -> Option<String> {
         self.nodes.get(&node).map(Node::address)
     }
 

@@ -1,8 +1,8 @@
 //! What clients can do with the Secret of a User.
 
-use security::Principal;
-use security::acl::{Acl, AclFilter, Operation, ResourceType};
-use security::sasl::scram::Hash;
+use ::security::Principal;
+use ::security::acl::{Acl, AclFilter, Operation, ResourceType};
+use ::security::sasl::scram::Hash;
 
 use super::rig::{Rig, is_ready, sees};
 use super::*;
