@@ -26,10 +26,6 @@ rules:
   - apiGroups: [vltava.dev]
     resources: [users]
     verbs: [create, update, delete]
-  # The Secret of a User, and the one that has a password of its own.
-  - apiGroups: [""]
-    resources: [secrets]
-    verbs: [get, list, watch, create, update, delete]
   - apiGroups: [vltava.dev]
     resources: [clusters/status, topics/status, users/status, connects/status, connectors/status, streamsapps/status, rebalances/status, schemaregistries/status]
     verbs: [patch]
