@@ -3,9 +3,12 @@
 use std::collections::BTreeMap;
 
 use crds::cluster::resource::ClusterSpec;
+use crds::cluster::security::SecurityMode;
 
 use crate::up::object::Declared;
 use crate::up::status::Status;
+
+const NOTICE: &str = ", without TLS or logins: spec.security and spec.listeners are for Kubernetes";
 
 /// The object's status once the broker runs with `running`.
 pub(crate) fn status(
@@ -14,8 +17,15 @@ pub(crate) fn status(
     address: &str,
 ) -> Status {
     if &cluster.spec.config == running {
-        Status::ready(format!("Kafka at {address}"))
+        let notice = if is_protected(&cluster.spec) { NOTICE } else { "" };
+        Status::ready(format!("Kafka at {address}{notice}"))
     } else {
         Status::reconciling("restarting with new settings")
     }
+}
+
+/// Whether the spec itself asks for protection.
+fn is_protected(spec: &ClusterSpec) -> bool {
+    let security = spec.security.as_ref();
+    !spec.listeners.is_empty() || security.is_some_and(|s| s.mode != Some(SecurityMode::Disabled))
 }
