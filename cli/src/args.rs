@@ -8,7 +8,7 @@ use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum};
 
 use crate::commands::{
     app, broker, completions, connect, connect_distributed, connect_standalone, consume, file,
-    group, operator, plan, produce, registry, streams, topic, up, verify,
+    group, http, operator, plan, produce, registry, streams, topic, up, verify,
 };
 
 const EXAMPLES: &str = "\
@@ -72,6 +72,7 @@ pub(crate) enum Command {
     Streams(streams::StreamsArgs),
     Operator(operator::OperatorArgs),
     File(file::FileArgs),
+    Http(http::HttpArgs),
     Completions(completions::CompletionsArgs),
 }
 

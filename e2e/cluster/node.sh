@@ -8,6 +8,8 @@
 #   node.sh kill NODE CONTAINER         the process of a pod's container gets SIGKILL
 #   node.sh freeze NODE CONTAINER       it gets SIGSTOP
 #   node.sh reach-host NODE             its pods can connect to this machine; prints the address
+#   node.sh add-address NODE LAST       it answers for one more address of its network, which ends with LAST; prints the address
+#   node.sh in-network NODE PROGRAM...  a program of this machine runs in its network namespace
 # shellcheck source=lib.sh
 source "$(dirname "$0")/lib.sh"
 choose_docker
@@ -43,5 +45,11 @@ case $action in
     docker exec "$node" iptables --wait --check "${rule[@]}" 2>/dev/null || docker exec "$node" iptables --wait --append "${rule[@]}"
     echo "$host"
     ;;
-  *) die "usage: node.sh off|on|api-away|api-back|reach-host NODE, node.sh empty-folder NODE FOLDER, or node.sh kill|freeze NODE CONTAINER" ;;
+  add-address)
+    own=$(docker inspect --format '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' "$node")
+    docker exec "$node" ip address replace "${own%.*}.${3:?no number}/32" dev eth0
+    echo "${own%.*}.$3"
+    ;;
+  in-network) exec nsenter --net --target "$(docker inspect --format '{{.State.Pid}}' "$node")" "${@:3}" ;;
+  *) die "no action '$action': see the head of node.sh" ;;
 esac

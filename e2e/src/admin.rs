@@ -1,4 +1,4 @@
-//! The admin ports of a Cluster's brokers, reached through the API server.
+//! The admin ports of a Cluster's brokers, reached from their own pods and through the API server.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -31,23 +31,22 @@ impl<'a> Admin<'a> {
 
     /// What the active controller answers to a GET, such as of `/safety/quorum`.
     pub fn get(&self, path: &str) -> Result<Value> {
-        self.active(&["get"], path)
+        self.active("GET", path)
     }
 
     /// What the active controller answers to a POST, such as of `/safety/evacuate?brokers=1`.
     pub fn post(&self, path: &str) -> Result<Value> {
-        self.active(&["create", "--filename", "-"], path)
+        self.active("POST", path)
     }
 
-    fn active(&self, verb: &[&str], path: &str) -> Result<Value> {
+    fn active(&self, method: &str, path: &str) -> Result<Value> {
         wait::until(&format!("an answer to {path}"), DEADLINE, || {
             let mut refused = None;
             for pod in self.brokers.pods()? {
-                let raw = self.raw(&pod.name, path);
-                match self.namespace.kubectl(&[verb, &["--raw", &raw]].concat(), "") {
+                match self.namespace.request(&pod.name, method, &format!("{PORT}{path}"), "") {
                     Ok(text) => {
                         return serde_json::from_str(&text)
-                            .with_context(|| format!("{raw}: {text}"));
+                            .with_context(|| format!("{path}: {text}"));
                     }
                     Err(error) => refused = Some(error),
                 }

@@ -50,7 +50,7 @@ impl Namespace {
         kubectl(["create", "namespace", name], "")?;
         let result = test(&namespace);
         if result.is_err() {
-            namespace.tell();
+            namespace.print_state();
         }
         kubectl(["delete", "namespace", name, "--wait=false"], "")?;
         result
@@ -152,6 +152,22 @@ impl Namespace {
         self.kubectl(&command, input)
     }
 
+    /// The answer to an HTTPS request that a pod makes to a port of its own, with its certificate. `target` is `PORT/PATH`.
+    pub fn request(&self, pod: &str, method: &str, target: &str, body: &str) -> Result<String> {
+        let url = format!("https://localhost:{target}");
+        let mut command = vec!["exec", pod, "--", "/vltava", "http", "-X", method, &url];
+        if !body.is_empty() {
+            command.extend(["--data", body]);
+        }
+        self.kubectl(&command, "")
+    }
+
+    /// One key of a Secret.
+    pub fn secret(&self, name: &str, key: &str) -> Result<String> {
+        let template = format!("go-template={{{{index .data \"{key}\" | base64decode}}}}");
+        self.kubectl(&["get", "secret", name, "--output", &template], "")
+    }
+
     /// Deletes the pod that does this and waits until another one is ready in its place.
     pub fn replace_pod(&self, component: &str, how: &[&str]) -> Result<()> {
         let old = self.pod(component)?;
@@ -172,7 +188,7 @@ impl Namespace {
     }
 
     /// Prints what somebody would look at first.
-    fn tell(&self) {
+    fn print_state(&self) {
         let show = |arguments: &[&str]| {
             let text = self.kubectl(arguments, "").unwrap_or_else(|error| format!("{error:#}"));
             eprintln!("--- kubectl {}\n{text}", arguments.join(" "));

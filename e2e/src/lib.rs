@@ -10,7 +10,7 @@
 //! - [`wait`]: waiting for something that takes its time;
 //! - [`text`]: book-sized texts, and word counts by `tr`, `sort` and `uniq`;
 //! - [`kubectl`]: a namespace of a real cluster;
-//! - [`brokers`]: a Cluster in it and its pods; [`admin`]: what its brokers say;
+//! - [`brokers`]: a Cluster in it and its pods; [`admin`]: what its brokers say; [`users`]: who may use it;
 //! - [`volume`]: a broker's volume, and its loss; [`placement`]: which brokers hold what;
 //! - [`node`]: nodes and the API server, switched off and on, and another zone;
 //! - [`verify`]: load on a Cluster, and [`report`]: the verdict on what it kept;
@@ -32,6 +32,7 @@ pub mod process;
 pub mod report;
 pub mod scenario;
 pub mod text;
+pub mod users;
 pub mod verify;
 pub mod vltava;
 pub mod volume;

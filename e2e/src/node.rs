@@ -57,8 +57,20 @@ pub fn connect_pods_to_host() -> Result<IpAddr> {
     address.trim().parse().with_context(|| format!("the nodes' gateway is `{address}`"))
 }
 
+/// Lets a node answer for one more address of the nodes' network, as a load balancer's speaker does. Returns the address.
+pub fn add_address(node: &str, last_byte: u8) -> Result<IpAddr> {
+    Ok(script_with(&["add-address", node, &last_byte.to_string()])?.trim().parse()?)
+}
+
+/// A program of this machine that runs in the network namespace of a node, from where Services can be reached.
+pub fn in_network(node: &str, program: &str) -> Command {
+    let mut command = Command::new(repository("e2e/cluster/node.sh"));
+    command.args(["in-network", node, program]);
+    command
+}
+
 /// The node that is the control plane.
-fn control_plane() -> Result<String> {
+pub fn control_plane() -> Result<String> {
     let selector = "node-role.kubernetes.io/control-plane";
     let names = kubectl(["get", "nodes", "--selector", selector, "--output", "name"], "")?;
     let node = names.trim().trim_start_matches("node/").to_owned();

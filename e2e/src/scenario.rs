@@ -15,9 +15,6 @@ use crate::verify::Checker;
 use crate::volume::Claim;
 use crate::witness::Witness;
 
-/// Records a second.
-const RATE: u32 = 300;
-
 /// What the events of a scenario may use.
 #[derive(Debug)]
 pub struct Scenario<'a> {
@@ -47,7 +44,7 @@ impl Scenario<'_> {
                 zones: RefCell::default(),
             };
             let witness = scenario.make(brokers)?;
-            let checker = Checker::start_on(namespace, name, RATE, &scenario.busy_node()?)?;
+            let checker = Checker::start(namespace, name, Some(&scenario.busy_node()?))?;
             events(&scenario)?;
             let report = checker.finish()?;
             report.note(name, begun.elapsed())?;

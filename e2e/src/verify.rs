@@ -5,81 +5,94 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use serde_json::{Value, json};
 
 use crate::kubectl::Namespace;
 use crate::report::Report;
+use crate::users::User;
 use crate::wait;
 
-const POD: &str = "checker";
+/// The topic that every checker writes to.
+pub const TOPIC: &str = "checked";
 const START_DEADLINE: Duration = Duration::from_secs(120);
 const END_DEADLINE: Duration = Duration::from_secs(240);
 /// Until kubectl reads a pod's output.
 const CONNECTS: Duration = Duration::from_secs(2);
 /// Longer than any test: it is ended by a signal.
 const SECONDS: u64 = 3_600;
+/// Records a second.
+const RATE: u32 = 300;
+/// A client that reads its files again when the User's Secret changes.
+const CERTIFICATE_KEYS: &str = "security.protocol=SSL
+ssl.truststore.type=PEM
+ssl.truststore.location=/etc/vltava-user/ca.crt
+ssl.keystore.type=PEM
+ssl.keystore.location=/etc/vltava-user/keystore.pem
+";
+
+/// How a checker gets in.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Login {
+    /// Without TLS, as nobody.
+    Anonymous,
+    /// By the `client.properties` of a User with SCRAM.
+    Password,
+    /// By the files of a User with a certificate.
+    Certificate,
+}
 
 /// A checker at work.
 #[derive(Debug)]
 pub struct Checker<'a> {
     namespace: &'a Namespace,
+    /// Of its pod, and of its User.
+    name: &'a str,
 }
 
 impl<'a> Checker<'a> {
-    /// Starts to write `rate` records a second to a topic of six partitions, from wherever there is room.
-    pub fn start(namespace: &'a Namespace, cluster: &str, rate: u32) -> Result<Self> {
-        Self::start_with(namespace, cluster, rate, "")
+    /// Starts to write to a topic of six partitions, with a password, from this node or from wherever there is room.
+    pub fn start(namespace: &'a Namespace, cluster: &str, node: Option<&str>) -> Result<Self> {
+        Self::start_as(namespace, cluster, ("checker", Login::Password), node)
     }
 
-    /// The same from a pod on this node.
-    pub fn start_on(
+    /// The same under a name, beside other checkers.
+    pub fn start_as(
         namespace: &'a Namespace,
         cluster: &str,
-        rate: u32,
-        node: &str,
+        (name, login): (&'a str, Login),
+        node: Option<&str>,
     ) -> Result<Self> {
-        Self::start_with(namespace, cluster, rate, &format!("\x20 nodeName: {node}\n"))
-    }
-
-    fn start_with(namespace: &'a Namespace, cluster: &str, rate: u32, place: &str) -> Result<Self> {
-        let image = std::env::var("VLTAVA_IMAGE")
-            .context("VLTAVA_IMAGE names no image: run `cargo xtask test`")?;
-        let bootstrap = format!("{cluster}-kafka:9092");
-        let pod = format!(
-            "apiVersion: v1\n\
-             kind: Pod\n\
-             metadata: {{name: {POD}}}\n\
-             spec:\n\
-             {place}\
-             \x20 restartPolicy: Never\n\
-             \x20 terminationGracePeriodSeconds: 200\n\
-             \x20 containers:\n\
-             \x20 - name: checker\n\
-             \x20   image: {image}\n\
-             \x20   imagePullPolicy: IfNotPresent\n\
-             \x20   args: [verify, checked, --seconds, '{SECONDS}', --rate, '{rate}', \
-             --create-partitions, '6', --bootstrap, '{bootstrap}']\n\
-             \x20   securityContext: {{runAsNonRoot: true, runAsUser: 65532}}\n"
-        );
-        namespace.apply(&pod)?;
+        let mut pod = pod(name, node)?;
+        let bootstrap = match login {
+            Login::Anonymous => format!("{cluster}-kafka:9092"),
+            Login::Password | Login::Certificate => {
+                let user = User::of(namespace, name);
+                user.apply(cluster, &rights(login))?;
+                mount_user(&mut pod, name, login);
+                user.secret("bootstrap.servers")?
+            }
+        };
+        let variables = &mut pod["spec"]["containers"][0]["env"];
+        variables[0] = json!({"name": "VLTAVA_BOOTSTRAP", "value": bootstrap});
+        namespace.apply(&pod.to_string())?;
         wait::until("the checker to run", START_DEADLINE, || {
-            let phase = namespace
-                .kubectl(&["get", "pod", POD, "--output", "jsonpath={.status.phase}"], "")?;
+            let phase = &namespace.object(&format!("pod/{name}"))?["status"]["phase"];
             anyhow::ensure!(phase == "Running", "it is {phase}");
             Ok(())
         })?;
         let first = format!("{cluster}-0-0");
-        let describe = ["exec", &first, "--", "/vltava", "topic", "describe", "checked"];
+        let describe = ["exec", &first, "--", "/vltava", "topic", "describe", TOPIC];
         wait::until("the checker's topic", START_DEADLINE, || namespace.kubectl(&describe, ""))?;
-        Ok(Self { namespace })
+        Ok(Self { namespace, name })
     }
 
     /// Ends the load and gives what the checker says of it.
     pub fn finish(self) -> Result<Report> {
         let output = tempfile::NamedTempFile::new()?;
         // Followed, because the pod is gone when it has ended; not earlier, because an API server may have been away.
-        let mut logs = follow(self.namespace, output.reopen()?)?;
+        let mut logs = self.follow(output.reopen()?)?;
         std::thread::sleep(CONNECTS);
-        self.namespace.kubectl(&["delete", "pod", POD, "--wait=false"], "")?;
+        self.namespace.kubectl(&["delete", "pod", self.name, "--wait=false"], "")?;
         let ended = wait::until("the checker to end", END_DEADLINE, || {
             logs.try_wait()?.context("it still reads")
         });
@@ -90,14 +103,59 @@ impl<'a> Checker<'a> {
         let (status, text) = (ended?, std::fs::read_to_string(output.path())?);
         Report::read(&text).with_context(|| format!("it ended with {status}"))
     }
+
+    fn follow(&self, file: File) -> Result<Child> {
+        Command::new("kubectl")
+            .args(["--namespace", self.namespace.name(), "logs", "--follow", self.name])
+            .stdin(Stdio::null())
+            .stdout(file.try_clone()?)
+            .stderr(file)
+            .spawn()
+            .context("cannot start kubectl")
+    }
 }
 
-fn follow(namespace: &Namespace, file: File) -> Result<Child> {
-    Command::new("kubectl")
-        .args(["--namespace", namespace.name(), "logs", "--follow", POD])
-        .stdin(Stdio::null())
-        .stdout(file.try_clone()?)
-        .stderr(file)
-        .spawn()
-        .context("cannot start kubectl")
+fn rights(login: Login) -> Value {
+    json!({
+        "authentication": {"type": if login == Login::Password { "scram-sha-512" } else { "tls" }},
+        "reads": [TOPIC],
+        "writes": [TOPIC],
+        "acls": [{"resource": {"type": "topic", "name": TOPIC}, "operations": ["Create"]}],
+    })
+}
+
+fn pod(name: &str, node: Option<&str>) -> Result<Value> {
+    let image = std::env::var("VLTAVA_IMAGE")
+        .context("VLTAVA_IMAGE names no image: run `cargo xtask test`")?;
+    let args = format!("verify {TOPIC} --seconds {SECONDS} --rate {RATE} --create-partitions 6");
+    Ok(json!({
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {"name": name},
+        "spec": {
+            "nodeName": node,
+            "restartPolicy": "Never",
+            "terminationGracePeriodSeconds": 200,
+            "containers": [{
+                "name": "checker",
+                "image": image,
+                "imagePullPolicy": "IfNotPresent",
+                "args": args.split(' ').collect::<Vec<_>>(),
+                "env": [{}],
+                "securityContext": {"runAsNonRoot": true, "runAsUser": 65532},
+            }],
+        },
+    }))
+}
+
+fn mount_user(pod: &mut Value, user: &str, login: Login) {
+    let file = if login == Login::Password { "client.properties" } else { "files.properties" };
+    pod["metadata"]["annotations"] = json!({"keys": CERTIFICATE_KEYS});
+    let keys = json!({"path": "files.properties", "fieldRef": {"fieldPath": "metadata.annotations['keys']"}});
+    let sources = json!([{"secret": {"name": user}}, {"downwardAPI": {"items": [keys]}}]);
+    pod["spec"]["volumes"] = json!([{"name": "user", "projected": {"sources": sources}}]);
+    let container = &mut pod["spec"]["containers"][0];
+    container["volumeMounts"] = json!([{"name": "user", "mountPath": "/etc/vltava-user"}]);
+    container["env"] =
+        json!([{}, {"name": "VLTAVA_COMMAND_CONFIG", "value": format!("/etc/vltava-user/{file}")}]);
 }

@@ -40,11 +40,12 @@ enum Set {
 }
 
 /// Tests under load, and those that only the long set has, by the modules that they are in.
-const SCENARIOS: [&str; 6] = [
+const SCENARIOS: [&str; 7] = [
     "event_time::",
     "node_drain::",
     "scenarios::",
     "schema_registry::",
+    "security::",
     "streams::",
     "three_brokers::",
 ];
@@ -53,6 +54,8 @@ const SCENARIOS: [&str; 6] = [
 pub(crate) fn needs() -> Vec<Need> {
     let mut needs = cluster::needs();
     needs.push(Need::debian("pg_ctlcluster", "postgresql", "the databases of examples/orders"));
+    needs.push(Need::debian("haproxy", "haproxy", "the gateway of clients outside Kubernetes"));
+    needs.push(Need::debian("kcat", "kcat", "clients outside Kubernetes"));
     needs
 }
 

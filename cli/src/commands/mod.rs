@@ -10,6 +10,7 @@ pub(crate) mod connect_standalone;
 pub(crate) mod consume;
 pub(crate) mod file;
 pub(crate) mod group;
+pub(crate) mod http;
 pub(crate) mod operator;
 pub(crate) mod plan;
 pub(crate) mod produce;
@@ -46,6 +47,7 @@ pub(crate) async fn run(command: Command, console: &Console) -> anyhow::Result<E
         Command::Streams(args) => streams::run(args).await,
         Command::Operator(args) => operator::run(args).await,
         Command::File(args) => file::run(&args),
+        Command::Http(args) => http::run(args).await,
         Command::Completions(args) => completions::run(&args),
     }
 }

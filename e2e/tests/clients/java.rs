@@ -1,6 +1,7 @@
 //! Kafka's own console producer and consumer, from the jars that `$KAFKA_CLASSPATH` names.
 
 use std::net::SocketAddr;
+use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result};
@@ -17,6 +18,18 @@ impl Java {
         let classpath = std::env::var("KAFKA_CLASSPATH")
             .context("KAFKA_CLASSPATH names no jars: run `cargo xtask test`")?;
         Ok(Self { classpath })
+    }
+
+    /// The same with the classes of the Java files in `sources`, which are compiled into `classes`.
+    pub(crate) fn with_sources(self, sources: &str, classes: &Path) -> Result<Self> {
+        let mut javac = Command::new("javac");
+        javac.args(["-proc:none", "-cp", &self.classpath, "-d"]).arg(classes);
+        for entry in std::fs::read_dir(sources)? {
+            javac
+                .args(Some(entry?.path()).filter(|path| path.extension() == Some("java".as_ref())));
+        }
+        process::run(&mut javac, "")?;
+        Ok(Self { classpath: format!("{}:{}", self.classpath, classes.display()) })
     }
 
     /// A Java program by its class.

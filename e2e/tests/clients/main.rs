@@ -10,6 +10,7 @@ mod every_client;
 mod java;
 mod kcat;
 mod python;
+mod security;
 mod shared_group;
 mod streams;
 mod three_brokers;

@@ -135,16 +135,13 @@ fn resets_offsets(namespace: &Namespace) -> Result<()> {
 }
 
 fn shows_no_secret(namespace: &Namespace) -> Result<()> {
-    let path = format!(
-        "/api/v1/namespaces/{}/pods/demo-connect-0:8083/proxy/connectors?expand=info&expand=status",
-        namespace.name()
-    );
+    let url = "https://localhost:8083/connectors?expand=info&expand=status";
     for command in [
-        ["get", "vltava,configmaps,statefulsets,events", "--output=yaml"],
-        ["logs", "--selector=vltava.dev/connect=demo", "--tail=-1"],
-        ["get", "--raw", &path],
+        &["get", "vltava,configmaps,statefulsets,events", "--output=yaml"][..],
+        &["logs", "--selector=vltava.dev/connect=demo", "--tail=-1"],
+        &["exec", "demo-connect-0", "--", "/vltava", "http", url],
     ] {
-        let shown = namespace.kubectl(&command, "")?;
+        let shown = namespace.kubectl(command, "")?;
         ensure!(!shown.is_empty() && !shown.contains(SECRET), "{command:?}: {shown}");
     }
     Ok(())

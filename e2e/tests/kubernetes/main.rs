@@ -15,6 +15,7 @@ mod refused;
 mod scenarios;
 #[cfg(feature = "kubernetes-long")]
 mod schema_registry;
+mod security;
 #[cfg(feature = "kubernetes-long")]
 mod streams;
 mod three_brokers;

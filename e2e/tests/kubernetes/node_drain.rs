@@ -34,7 +34,7 @@ fn a_node_is_drained_under_load_and_comes_back() -> Result<()> {
         // So that neither the load nor the operators that answer are on it alone.
         kubectl(["cordon", &node], "")?;
         let started = Instant::now();
-        let checker = Checker::start(namespace, NAME, 300)?;
+        let checker = Checker::start(namespace, NAME, None)?;
 
         asked_only(namespace, &pod)?;
         let begun = Instant::now();

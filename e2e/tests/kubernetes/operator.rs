@@ -142,3 +142,20 @@ impl Drop for FailPoints {
         }
     }
 }
+
+/// Restarts the operator with its log at the finest level.
+pub(crate) fn log_everything() -> Result<()> {
+    install(&["--set", "logLevel=trace"])
+}
+
+/// Undoes [`log_everything`].
+pub(crate) fn log_as_usual() -> Result<()> {
+    install(&[])
+}
+
+/// The image that the chart names when it is given none.
+pub(crate) fn default_image() -> Result<String> {
+    let chart = std::fs::read_to_string(repository("charts/vltava/Chart.yaml"))?;
+    let version = chart.lines().find_map(|line| line.strip_prefix("appVersion:"));
+    Ok(format!("vltava:{}", version.context("the chart has no appVersion")?.trim()))
+}

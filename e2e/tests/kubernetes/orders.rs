@@ -36,12 +36,9 @@ fn every_row_arrives_while_each_process_is_killed_and_the_table_changes() -> Res
         databases.until_equal()?;
         kill(namespace, "registry", || databases.change().and_then(|()| databases.insert()))?;
 
-        let name = namespace.name();
-        let url =
-            format!("/api/v1/namespaces/{name}/services/demo-registry:8081/proxy{VERSIONS_PATH}");
-        let get = || namespace.kubectl(&["get", "--raw", &url], "");
-        let consume =
-            format!("kubectl exec demo-connect-0 -- /vltava {CONSUME} --bootstrap demo-kafka:9092");
+        let url = format!("8081{VERSIONS_PATH}");
+        let get = || namespace.request(&namespace.pod("registry")?.name, "GET", &url, "");
+        let consume = format!("kubectl exec demo-connect-0 -- /vltava {CONSUME}");
         databases.check_result(
             35_001,
             || Ok(serde_json::from_str(&wait::until(&url, DEADLINE, get)?)?),

@@ -33,21 +33,20 @@ fn schemas_outlast_the_pods_of_two_instances() -> Result<()> {
         // One of the two does not lead, and forwards its request to the address that the other advertises.
         let mut registered = Vec::new();
         for (pod, schema) in pods.iter().zip(["string", "long"]) {
-            let path = format!("/subjects/{schema}/versions");
-            let url = proxy(namespace, &format!("pods/{}", pod.name), &path);
+            let path = format!("8081/subjects/{schema}/versions");
             let body = json!({"schema": json!(schema).to_string()}).to_string();
-            let create = ["create", "--filename", "-", "--raw", &url];
-            let answer = wait::until(&url, DEADLINE, || namespace.kubectl(&create, &body))?;
+            let register = || namespace.request(&pod.name, "POST", &path, &body);
+            let answer = wait::until(&path, DEADLINE, register)?;
             registered.push((serde_json::from_str::<Value>(&answer)?["id"].clone(), schema));
         }
 
         // It returns when these pods are gone, so only new ones can answer.
         namespace.kubectl(&["delete", "pod", &pods[0].name, &pods[1].name], "")?;
         for (id, schema) in registered {
-            let path = format!("/schemas/ids/{id}/schema");
-            let url = proxy(namespace, "services/demo-registry", &path);
-            let found =
-                wait::until(&url, DEADLINE, || namespace.kubectl(&["get", "--raw", &url], ""))?;
+            let path = format!("8081/schemas/ids/{id}/schema");
+            let found = wait::until(&path, DEADLINE, || {
+                namespace.request(&pods[0].name, "GET", &path, "")
+            })?;
             ensure!(serde_json::from_str::<Value>(&found)? == schema, "{id} is {found}");
         }
 
@@ -57,9 +56,4 @@ fn schemas_outlast_the_pods_of_two_instances() -> Result<()> {
         ensure!(refusal.contains("kafkastore.topic cannot be changed"), "{refusal}");
         Ok(())
     })
-}
-
-/// The path by which the API server leads to the REST API of a pod or Service.
-fn proxy(namespace: &Namespace, target: &str, path: &str) -> String {
-    format!("/api/v1/namespaces/{}/{target}:8081/proxy{path}", namespace.name())
 }

@@ -14,6 +14,8 @@ use crate::packages::Need;
 pub(crate) const NEEDS: &[Need] = &[
     Need::debian("kcat", "kcat", "one of the clients under test"),
     Need::debian("java", "default-jre-headless", "Kafka's own clients"),
+    Need::debian("javac", "default-jdk-headless", "the tests of logins and rights"),
+    Need::debian("openssl", "openssl", "certificates for those tests"),
     Need::debian("mvn", "maven", "fetching Kafka's own clients"),
     Need::debian("python3", "python3", "kafka-python"),
 ];

@@ -47,7 +47,7 @@ pub(super) fn tasks_move_from(namespace: &Namespace, pod: &Value) -> Result<()> 
 
 /// An answer of the first worker's REST API.
 fn get(namespace: &Namespace, path: &str) -> Result<Value> {
-    let pod = format!("/api/v1/namespaces/{}/pods/{}:8083", namespace.name(), WORKERS[0]);
-    let get = ["get", "--raw", &format!("{pod}/proxy/{path}"), "--request-timeout=3s"];
+    let url = format!("https://localhost:8083/{path}");
+    let get = ["exec", WORKERS[0], "--", "/vltava", "http", "--max-time=3", &url];
     Ok(serde_json::from_str(&namespace.kubectl(&get, "")?)?)
 }

@@ -1,0 +1,123 @@
+//! A node that is broker and controller, of either make, started from a `server.properties` and nothing else.
+
+use std::path::Path;
+use std::process::Command;
+
+use anyhow::{Result, anyhow};
+use e2e::process;
+use e2e::vltava::{self, Server};
+
+use crate::java::Java;
+
+pub(super) const PLAIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
+/// Kafka fetches tokens and keys only from addresses that this property lists.
+pub(super) const ALLOWED_URLS: &str = "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls";
+pub(super) const TOKEN_KEY: &str = "key-of-delegation-tokens";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Make {
+    Kafka,
+    Vltava,
+}
+
+/// Runs a test against both makes at the same time. Returns Kafka's result, and then ours.
+pub(super) fn with_both<T: Send>(test: impl Fn(Make) -> Result<T> + Sync) -> Result<(T, T)> {
+    std::thread::scope(|scope| {
+        let kafka = scope.spawn(|| test(Make::Kafka));
+        let ours = test(Make::Vltava);
+        Ok((kafka.join().map_err(|_| anyhow!("the test of Kafka panicked"))??, ours?))
+    })
+}
+
+/// What a node is started with.
+pub(super) struct Settings<'a> {
+    /// Name and protocol of each listener for clients. The first is that of the brokers.
+    pub(super) listeners: &'a [(&'a str, &'a str)],
+    /// The password of the super user `admin`.
+    pub(super) password: &'a str,
+    /// Further lines of the file.
+    pub(super) lines: String,
+    /// Where the keys of an identity provider are.
+    pub(super) jwks: &'a str,
+}
+
+pub(super) struct Broker {
+    pub(super) server: Server,
+    /// `host:port` of each listener for clients.
+    pub(super) addresses: Vec<String>,
+}
+
+impl Broker {
+    pub(super) fn start(make: Make, folder: &Path, settings: &Settings<'_>) -> Result<Self> {
+        let first = vltava::free_ports(u16::try_from(settings.listeners.len())? + 1)?;
+        let addresses: Vec<String> = (first..)
+            .take(settings.listeners.len() + 1)
+            .map(|port| format!("localhost:{port}"))
+            .collect();
+        let file = folder.join("server.properties");
+        std::fs::write(&file, properties(folder, settings, &addresses))?;
+        let (command, ready) = match make {
+            Make::Kafka => (kafka(&file, settings.jwks)?, "Kafka Server started"),
+            Make::Vltava => (ours(&file)?, "the broker serves"),
+        };
+        let server = Server::start(command, &folder.join("broker.log"))?.says(ready)?;
+        Ok(Self { server, addresses })
+    }
+}
+
+fn ours(file: &Path) -> Result<Command> {
+    let mut command = vltava::command(["broker", "--config"])?;
+    command.arg(file).env("RUST_LOG", "trace");
+    Ok(command)
+}
+
+fn kafka(file: &Path, jwks: &str) -> Result<Command> {
+    let java = Java::from_environment()?;
+    let mut format = java.program("kafka.tools.StorageTool");
+    process::run(format.args(["format", "-t", "c2VjdXJpdHktdGVzdC1pZA", "-c"]).arg(file), "")?;
+    let mut command = java.program("kafka.Kafka");
+    let options = format!("{ALLOWED_URLS}={jwks} -Dlog4j2.level=INFO");
+    command.arg(file).env("JAVA_TOOL_OPTIONS", options);
+    Ok(command)
+}
+
+fn properties(folder: &Path, settings: &Settings<'_>, addresses: &[String]) -> String {
+    let listeners = settings.listeners.iter().chain(&[("CONTROLLER", "SASL_PLAINTEXT")]);
+    let (urls, protocols): (Vec<String>, Vec<String>) = listeners
+        .zip(addresses)
+        .map(|((name, protocol), at)| (format!("{name}://{at}"), format!("{name}:{protocol}")))
+        .unzip();
+    let (password, controller) = (settings.password, &addresses[addresses.len() - 1]);
+    format!(
+        "process.roles=broker,controller
+node.id=1
+log.dirs={data}
+listeners={urls}
+listener.security.protocol.map={protocols}
+inter.broker.listener.name={first}
+controller.listener.names=CONTROLLER
+controller.quorum.voters=1@{controller}
+sasl.enabled.mechanisms=PLAIN
+sasl.mechanism.inter.broker.protocol=PLAIN
+sasl.mechanism.controller.protocol=PLAIN
+listener.name.controller.plain.sasl.jaas.config={PLAIN_MODULE} required \\
+    username=admin password=\"{password}\" user_admin=\"{password}\";
+authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users=User:admin
+delegation.token.secret.key={TOKEN_KEY}
+offsets.topic.num.partitions=1
+offsets.topic.replication.factor=1
+transaction.state.log.num.partitions=1
+transaction.state.log.replication.factor=1
+transaction.state.log.min.isr=1
+group.initial.rebalance.delay.ms=0
+log.cleaner.dedupe.buffer.size=2097152
+{lines}
+",
+        data = folder.join("data").display(),
+        urls = urls.join(","),
+        protocols = protocols.join(","),
+        first = settings.listeners[0].0,
+        lines = settings.lines,
+    )
+}

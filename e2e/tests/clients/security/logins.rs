@@ -1,0 +1,156 @@
+//! Promise: other people's clients log in with every mechanism over TLS, and each refusal reaches them as Apache Kafka's does.
+
+use std::process::Command;
+
+use anyhow::{Context, Result, ensure};
+use e2e::process;
+use serde_json::{Value, json};
+
+use super::DRIVERS;
+use super::brokers::{ALLOWED_URLS, Make, with_both};
+use super::secrets;
+use super::site::{PASSWORD, Site};
+use crate::java::Java;
+
+/// How an attempt ends.
+#[derive(Debug, Clone, Copy)]
+enum End {
+    Served,
+    LoginRefused,
+    CertificateRefused,
+    NoRight,
+}
+
+/// Each client, and what it reports for the three kinds of refusals.
+const CLIENTS: [(&str, [&str; 3]); 4] = [
+    (
+        "java",
+        [
+            "SaslAuthenticationException",
+            "SslAuthenticationException",
+            "TopicAuthorizationException",
+        ],
+    ),
+    ("librdkafka", ["_AUTHENTICATION", "alert", "TOPIC_AUTHORIZATION_FAILED"]),
+    ("kcat", ["SASL authentication error", "alert", "Topic authorization failed"]),
+    ("kafka-python", ["SaslAuthenticationFailedError", "ALERT", "TopicAuthorizationFailedError"]),
+];
+
+#[test]
+fn every_client_logs_in_and_is_refused_as_by_kafka() -> Result<()> {
+    let (kafka, ours) = with_both(|make| {
+        let folder = tempfile::tempdir()?;
+        let site = Site::start(make, folder.path())?;
+        site.add_users()?;
+        let token = site.delegation_token()?;
+        let mut reports = Vec::new();
+        for (client, refusals) in CLIENTS {
+            let mut attempts = attempts(&site, client, &token);
+            // librdkafka before 2.6.1 repeats its nonce in SCRAM's last message, which Kafka 4 refuses.
+            if (make, client) == (Make::Kafka, "kcat") {
+                attempts.retain(|(attempt, _)| !attempt["name"].to_string().contains("SCRAM"));
+            }
+            reports.push(
+                check(&site, client, refusals, &attempts).with_context(|| format!("{make:?}"))?,
+            );
+        }
+        if make == Make::Vltava {
+            secrets::none_is_shown(&site, folder.path(), &token.1)?;
+        }
+        Ok(reports)
+    })?;
+    // Java's client shows the broker's message, and nothing of ports and times.
+    let refusals = |report: &str| -> Vec<String> {
+        report.lines().filter(|line| !line.contains("SslAuth")).map(str::to_owned).collect()
+    };
+    ensure!(
+        refusals(&kafka[0]) == refusals(&ours[0]),
+        "Kafka:\n{}\nVltava:\n{}",
+        kafka[0],
+        ours[0]
+    );
+    eprintln!(
+        "{} attempts end as with Kafka",
+        ours.iter().flat_map(|report| report.lines()).count()
+    );
+    Ok(())
+}
+
+fn attempts(site: &Site, client: &str, (token, hmac): &(String, String)) -> Vec<(Value, End)> {
+    let (at, ca) = (&site.broker.addresses, site.certificates.path("ca.crt"));
+    let sasl = |mechanism: &str, user: &str, password: &str| {
+        let name = format!(
+            "{client} {mechanism} {user}{}",
+            if password == "wrong" { " wrong" } else { "" }
+        );
+        json!({"name": name, "broker": at[0], "ca": ca, "mechanism": mechanism, "user": user, "password": password})
+    };
+    let with = |mut attempt: Value, key: &str, value: &str| {
+        attempt[key] = json!(value);
+        attempt
+    };
+    let oauth = |user| with(sasl("OAUTHBEARER", user, PASSWORD), "provider", &site.token_url);
+    let certificate = |name: &str| {
+        let file = site.certificates.path(&format!("{name}.pem"));
+        json!({"name": format!("{client} certificate {name}"), "broker": at[1], "ca": ca, "certificate": file})
+    };
+    let mut attempts = vec![
+        (certificate("alice"), End::Served),
+        (certificate("expired"), End::CertificateRefused),
+        (certificate("foreign"), End::CertificateRefused),
+        (sasl("SCRAM-SHA-512", "revoked", PASSWORD), End::LoginRefused),
+        (sasl("SCRAM-SHA-512", "nobody", PASSWORD), End::NoRight),
+    ];
+    for mechanism in ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"] {
+        attempts.push((sasl(mechanism, "alice", PASSWORD), End::Served));
+        attempts.push((sasl(mechanism, "alice", "wrong"), End::LoginRefused));
+    }
+    if client == "kcat" {
+        // Debian's librdkafka cannot fetch tokens: it makes unsigned ones.
+        attempts.push((with(sasl("OAUTHBEARER", "alice", ""), "broker", &at[2]), End::Served));
+    } else {
+        attempts.push((oauth("alice"), End::Served));
+        attempts.extend(["forged", "stranger"].map(|user| (oauth(user), End::LoginRefused)));
+    }
+    if client == "java" {
+        // The others have no delegation tokens.
+        let delegated = with(sasl("SCRAM-SHA-512", token, hmac), "delegated", "true");
+        attempts.push((with(delegated, "name", "java delegation token"), End::Served));
+    }
+    attempts
+}
+
+/// Makes the attempts, and returns the client's report.
+fn check(
+    site: &Site,
+    client: &str,
+    refusals: [&str; 3],
+    attempts: &[(Value, End)],
+) -> Result<String> {
+    let input = Value::from_iter(attempts.iter().map(|(attempt, _)| attempt.clone()));
+    let report = process::run(&mut driver(site, client)?, &input.to_string())?;
+    for (attempt, end) in attempts {
+        let name = format!("{}\t", attempt["name"].as_str().unwrap_or_default());
+        let outcome = report.lines().find_map(|line| line.strip_prefix(&name)).unwrap_or_default();
+        let is_expected = match end {
+            End::Served => outcome == "ok",
+            End::LoginRefused => outcome.contains(refusals[0]),
+            End::CertificateRefused => outcome.contains(refusals[1]),
+            End::NoRight => outcome.contains(refusals[2]),
+        };
+        ensure!(is_expected, "{name}should be {end:?}:\n{report}");
+    }
+    Ok(report)
+}
+
+fn driver(site: &Site, client: &str) -> Result<Command> {
+    if client == "java" {
+        let mut command = Java::from_environment()?.program(&format!("{DRIVERS}/Logins.java"));
+        command.env("JAVA_TOOL_OPTIONS", format!("{ALLOWED_URLS}={}", site.token_url));
+        return Ok(command);
+    }
+    let variable = if client == "librdkafka" { "LIBRDKAFKA_PYTHON" } else { "KAFKA_PYTHON" };
+    let mut command = Command::new(std::env::var_os(variable).context(variable)?);
+    command.arg(format!("{DRIVERS}/logins.py")).arg(client).env("no_proxy", "127.0.0.1");
+    Ok(command)
+}

@@ -1,0 +1,110 @@
+//! Promise: no password, key or token is in a log at its finest level, in an answer, or in a file that a broker writes.
+
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use e2e::kubectl::repository;
+use e2e::vltava::{self, Server};
+use e2e::{process, wait};
+use serde_json::json;
+
+use super::brokers::{PLAIN_MODULE, TOKEN_KEY};
+use super::certificates::STORE_PASSWORD;
+use super::site::{ADMIN_PASSWORD, PASSWORD, Site};
+
+const DEADLINE: Duration = Duration::from_secs(60);
+/// What every signed token of `provider.py` begins with.
+const SIGNED_TOKEN: &str = "eyJhbGciOiAiUlMyNTYiLCAia2lkIjogIm9uZSJ9";
+
+/// Runs the workers on a broker that clients have used, and then looks through all that any of them has written.
+pub(super) fn none_is_shown(site: &Site, folder: &Path, token_hmac: &str) -> Result<()> {
+    let (rest, schemas) = (vltava::free_address()?, vltava::free_address()?);
+    let start = |name: &str, options: String| {
+        let mut command = vltava::command([
+            name,
+            "--command-config",
+            &site.admin,
+            "--bootstrap",
+            &site.broker.addresses[0],
+        ])?;
+        command.args(options.split(' ')).current_dir(folder).env("RUST_LOG", "trace");
+        Server::start(command, &folder.join(format!("{name}.log")))
+    };
+    let providers = "--set config.providers=file --set config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider";
+    let worker = start("connect", format!("--rest-listen {rest} {providers}"))?.listens_on(rest)?;
+    let registry = start("registry", format!("--listen {schemas}"))?.listens_on(schemas)?;
+    let app = repository("examples/wordcount/app.yaml");
+    let streams = start("streams", format!("--app {} --state-dir state", app.display()))?;
+    let answers = copy_a_line_as_alice(&format!("http://{rest}"), folder, site)?;
+    let configs = site.tool("kafka.admin.ConfigCommand", "--describe --all --broker 1")?;
+
+    let key = std::fs::read_to_string(site.certificates.path("broker.key"))?;
+    let secrets = [
+        PASSWORD,
+        ADMIN_PASSWORD,
+        STORE_PASSWORD,
+        TOKEN_KEY,
+        SIGNED_TOKEN,
+        token_hmac,
+        key.lines().nth(2).unwrap_or(&key),
+    ];
+    let logs = [&site.broker.server, &worker, &registry, &streams].map(Server::log);
+    ensure!(
+        logs.iter().all(|log| log.contains("DEBUG") || log.contains("TRACE")),
+        "a log is not at its finest level"
+    );
+    for secret in secrets {
+        for text in logs.iter().chain([&answers, &configs]) {
+            let line = text.lines().find(|line| line.contains(secret));
+            ensure!(line.is_none(), "{secret} is shown: {line:?}");
+        }
+        // The metadata, and Connect's topics.
+        let mut grep = Command::new("grep");
+        let found =
+            process::try_run(grep.args(["-rlF", "--", secret]).arg(folder.join("data")), "")?;
+        ensure!(found.status.code() == Some(1), "{secret} is stored: {found:?}");
+    }
+    eprintln!(
+        "none of {} secrets is in {} bytes of logs",
+        secrets.len(),
+        logs.iter().map(String::len).sum::<usize>()
+    );
+    Ok(())
+}
+
+/// Runs a connector with a login of its own. Returns what the REST API says of it.
+fn copy_a_line_as_alice(url: &str, folder: &Path, site: &Site) -> Result<String> {
+    let curl = |arguments: &[&str]| {
+        let mut command = Command::new("curl");
+        process::run(
+            command.args(["--silent", "--fail-with-body", "--noproxy", "*"]).args(arguments),
+            "",
+        )
+    };
+    std::fs::write(folder.join("line.txt"), "by a connector\n")?;
+    std::fs::write(folder.join("alice.properties"), format!("password={PASSWORD}\n"))?;
+    let password = format!("${{file:{}:password}}", folder.join("alice.properties").display());
+    let login = format!("{PLAIN_MODULE} required username=alice password=\"{password}\";");
+    let config = json!({"connector.class": "FileStreamSource", "file": "line.txt", "topic": "orders", "producer.override.sasl.jaas.config": login});
+    let put =
+        ["-X", "PUT", "--json", &config.to_string(), &format!("{url}/connectors/line/config")];
+    let created = wait::until("the connector", DEADLINE, || curl(&put))?;
+    let consume = [
+        "consume",
+        "orders",
+        "--from-beginning",
+        "--exit",
+        "--command-config",
+        &site.admin,
+        "-b",
+        &site.broker.addresses[0],
+    ];
+    wait::until("its line", DEADLINE, || {
+        ensure!(vltava::run(&consume, "")?.contains("by a connector"), "it is not there");
+        Ok(())
+    })?;
+    let all = format!("{url}/connectors?expand=info&expand=status");
+    Ok(created + &curl(&[&all, &format!("{url}/connectors/line/tasks")])?)
+}

@@ -1,0 +1,119 @@
+//! Promise: an open cluster becomes a protected one, gets listeners for clients outside, another image, another authority and other
+//! passwords, all under load and with a pipeline on it. Nothing is lost, no write fails, and no secret is shown.
+
+mod credentials;
+mod outside;
+mod scan;
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, ensure};
+use e2e::brokers::Brokers;
+use e2e::kubectl::{Namespace, repository};
+use e2e::verify::{Checker, Login};
+use e2e::{text, wait};
+use serde_json::{Value, json};
+
+use self::outside::Outside;
+use self::scan::Scan;
+use crate::{COUNTS, LINES, operator};
+
+/// The Cluster that `examples/wordcount` names.
+const NAME: &str = "demo";
+const DEADLINE: Duration = Duration::from_secs(400);
+const OPEN: &str = "\
+apiVersion: vltava.dev/v1alpha1
+kind: Cluster
+metadata: {name: demo}
+spec:
+  brokers: {replicas: 3, storage: {size: 1Gi}}
+  security: {mode: disabled, authority: {overlapSeconds: 0}}
+";
+
+#[test]
+fn an_open_cluster_is_protected_and_its_credentials_are_replaced_under_load() -> Result<()> {
+    operator::installed()?;
+    let mut scan = Scan::begin()?;
+    Namespace::run("secured", |namespace| {
+        let begun = Instant::now();
+        let finish = |checker: Checker<'_>, name: &str| {
+            let report = checker.finish()?;
+            report.note(name, begun.elapsed())?;
+            report.is_well()
+        };
+        let checker = |name, login| Checker::start_as(namespace, NAME, (name, login), None);
+        start_open(namespace)?;
+        let anonymous = checker("anonymous", Login::Anonymous)?;
+
+        edit(namespace, "optional", json!({"security": {"mode": "optional"}}))?;
+        let by_certificate = checker("certified", Login::Certificate)?;
+        finish(anonymous, "secured: open")?;
+
+        let outside = Outside::prepare(namespace)?;
+        let required = json!({"security": {"mode": "required"}, "listeners": outside.listeners()});
+        outside.while_balancing(|| edit(namespace, "required, with listeners", required))?;
+        outside.connect_through_each_listener()?;
+
+        let by_password = checker("rotated", Login::Password)?;
+        scan.note_secrets(namespace)?;
+        credentials::rotate_password(namespace, "rotated")?;
+        finish(by_password, "secured: password")?;
+
+        let pods = Brokers::of(namespace, NAME).pods()?;
+        credentials::renew_and_replace_authority(namespace)?;
+        ensure!(
+            Brokers::of(namespace, NAME).pods()? == pods,
+            "brokers were restarted for certificates"
+        );
+        scan.note_secrets(namespace)?;
+        scan.note_output(namespace)?;
+
+        // Every client connects anew, under the new authority.
+        edit(namespace, "another image", json!({"image": operator::default_image()?}))?;
+        finish(by_certificate, "secured: certificate")?;
+        the_pipeline_counts(namespace)?;
+        scan.note_output(namespace)
+    })?;
+    scan.finds_nothing()
+}
+
+fn start_open(namespace: &Namespace) -> Result<()> {
+    namespace.apply(OPEN)?;
+    for entry in std::fs::read_dir(repository("examples/wordcount"))? {
+        let text = std::fs::read_to_string(entry?.path())?;
+        for object in text.split("\n---\n") {
+            if object.contains("apiVersion: vltava.dev") && !object.contains("kind: Cluster\n") {
+                namespace.apply(object)?;
+            }
+        }
+    }
+    namespace.wait_until_ready()
+}
+
+/// Changes the Cluster's spec, and waits until every broker has been restarted for it.
+fn edit(namespace: &Namespace, what: &str, spec: Value) -> Result<()> {
+    let (begun, brokers) = (Instant::now(), Brokers::of(namespace, NAME));
+    let (before, patch) = (brokers.pods()?, json!({"spec": spec}).to_string());
+    namespace.kubectl(&["patch", "cluster", NAME, "--type=merge", "--patch", &patch], "")?;
+    wait::until(what, DEADLINE, || {
+        let now = brokers.pods()?;
+        ensure!(!now.iter().any(|pod| before.contains(pod)), "{:?}", brokers.says()?);
+        Ok(())
+    })?;
+    brokers.settled(3)?;
+    eprintln!("{what}: {:.1} s", begun.elapsed().as_secs_f64());
+    Ok(())
+}
+
+/// The workers have followed all of it.
+fn the_pipeline_counts(namespace: &Namespace) -> Result<()> {
+    let lines = "to be or not to be\n";
+    namespace.wait_until_ready()?;
+    namespace.exec("connect", &["file", "append", LINES], lines)?;
+    let expected = text::counts_by_unix_tools(lines)?;
+    wait::until("the counts", DEADLINE, || {
+        let counts = namespace.counts(COUNTS)?;
+        ensure!(counts == expected, "{counts:?}");
+        Ok(())
+    })
+}

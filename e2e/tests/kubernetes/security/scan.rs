@@ -1,0 +1,87 @@
+//! Looks for the content of all Secrets in everything else that can be read, the operator's log at its finest level included.
+
+use std::collections::BTreeMap;
+use std::process::Command;
+
+use anyhow::{Result, ensure};
+use e2e::kubectl::Namespace;
+use e2e::vltava::Server;
+use tempfile::TempDir;
+
+use crate::operator;
+
+/// Prints `NAME KEY VALUE` for each key of each Secret, as Kubernetes stores it and decoded.
+const ALL_KEYS: &str = r#"go-template={{range .items}}{{$name := .metadata.name}}{{range $key, $value := .data}}§{{$name}} {{$key}} {{$value}}
+{{base64decode $value}}{{end}}{{end}}"#;
+
+pub(super) struct Scan {
+    /// Secret text → where it is from.
+    secrets: BTreeMap<String, String>,
+    output: String,
+    operator_log: Server,
+    _folder: TempDir,
+}
+
+impl Scan {
+    pub(super) fn begin() -> Result<Self> {
+        operator::log_everything()?;
+        let folder = TempDir::new()?;
+        let mut follow = Command::new("kubectl");
+        follow.args([
+            "--namespace=vltava-system",
+            "logs",
+            "--follow",
+            "--all-pods",
+            "deployment/vltava",
+        ]);
+        let operator_log = Server::start(follow, &folder.path().join("operator.log"))?;
+        Ok(Self { secrets: BTreeMap::new(), output: String::new(), operator_log, _folder: folder })
+    }
+
+    /// Passwords, and a line of each private key that has no public part.
+    pub(super) fn note_secrets(&mut self, namespace: &Namespace) -> Result<()> {
+        for entry in namespace.kubectl(&["get", "secrets", "--output", ALL_KEYS], "")?.split('§') {
+            let mut lines = entry.lines();
+            let Some((place, stored)) = lines.next().and_then(|line| line.rsplit_once(' ')) else {
+                continue;
+            };
+            let secret = match lines.next() {
+                Some(password) if place.ends_with("password") => password,
+                Some(first) if first.contains("PRIVATE KEY") => lines.next().unwrap_or(first),
+                _ => continue,
+            };
+            self.secrets.extend([secret, stored].map(|text| (text.to_owned(), place.to_owned())));
+        }
+        Ok(())
+    }
+
+    pub(super) fn note_output(&mut self, namespace: &Namespace) -> Result<()> {
+        for command in [
+            "get vltava,configmaps,statefulsets,pods,services,events --output=yaml",
+            "logs --selector=app.kubernetes.io/component --tail=-1",
+            "exec demo-connect-0 -- /vltava http https://localhost:8083/connectors?expand=info&expand=status",
+        ] {
+            self.output += &namespace.kubectl(&command.split(' ').collect::<Vec<_>>(), "")?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn finds_nothing(self) -> Result<()> {
+        let log = self.operator_log.log();
+        operator::log_as_usual()?;
+        ensure!(
+            log.contains("TRACE") && self.secrets.len() > 10,
+            "there is little to look at or for"
+        );
+        for (secret, place) in &self.secrets {
+            ensure!(!log.contains(secret), "the operator has logged {place}");
+            ensure!(!self.output.contains(secret), "{place} is shown");
+        }
+        eprintln!(
+            "none of {} secrets is in {} bytes",
+            self.secrets.len(),
+            log.len() + self.output.len()
+        );
+        Ok(())
+    }
+}
