@@ -145,7 +145,7 @@ impl Drop for FailPoints {
 
 /// Restarts the operator with its log at the finest level.
 pub(crate) fn log_everything() -> Result<()> {
-    install(&["--set", "logLevel=trace"])
+    install(&["--set", "log=trace"])
 }
 
 /// Undoes [`log_everything`].
