@@ -1,5 +1,6 @@
 //! SASL logins, over real sockets.
 
+mod cluster;
 mod oauth;
 mod scram;
 mod tokens;
