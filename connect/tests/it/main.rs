@@ -8,6 +8,7 @@ mod fetching;
 mod group;
 mod internal_topics;
 mod live;
+mod logins;
 mod offsets;
 mod patches;
 mod pipeline;
