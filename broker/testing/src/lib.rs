@@ -4,6 +4,7 @@
 
 pub mod certificates;
 pub mod protected;
+mod sasl_keys;
 mod watchdog;
 
 use std::net::SocketAddr;

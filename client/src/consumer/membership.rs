@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use protocol::Str;
+use protocol::{ErrorCode, Str};
 
 use super::assignor::Member;
 use super::partitions::push_limited;
@@ -268,6 +268,13 @@ impl Shared {
         let results = self.client.fetch_metadata(Some(&topics), true).await?;
         let mut counts: Counts = topics.into_iter().map(|t| (t, 0)).collect();
         for (topic, result) in results {
+            if let Err(error) = &result
+                && error.code == ErrorCode::TOPIC_AUTHORIZATION_FAILED
+            {
+                let error = ConsumeError::Client(error.clone().into());
+                push_limited(&mut self.state.lock().errors, error);
+                self.arrived.notify_one();
+            }
             let count = result.map_or(0, |t| t.partitions.len());
             counts.insert(topic, i32::try_from(count).unwrap_or(i32::MAX));
         }

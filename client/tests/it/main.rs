@@ -18,6 +18,7 @@ mod refused_join;
 mod released;
 mod replaced;
 mod restart;
+mod secured;
 mod suspended;
 mod topics;
 mod transactions;

@@ -16,6 +16,7 @@ mod providers;
 mod released;
 mod rest;
 mod rest_limits;
+mod secured;
 mod shop;
 mod standalone;
 mod support;

@@ -1,0 +1,23 @@
+//! How a client reaches the listener with SASL of a [`ProtectedBroker`].
+
+use crate::certificates::{Properties, with};
+use crate::protected::ProtectedBroker;
+
+impl ProtectedBroker {
+    /// `host:port` of the listener.
+    pub fn login_address(&self) -> String {
+        let handle = self.broker.handle.as_ref().expect("the broker runs");
+        handle.listener_addr("LOGIN").expect("a listener").to_string()
+    }
+
+    /// The keys of a client that logs in there. `password` is escaped as JAAS wants it.
+    pub fn login_keys(&self, mechanism: &str, user: &str, password: &str) -> Properties {
+        let jaas = format!(r#"LoginModule required username="{user}" password="{password}";"#);
+        let keys = [
+            ("security.protocol", "SASL_SSL"),
+            ("sasl.mechanism", mechanism),
+            ("sasl.jaas.config", &jaas),
+        ];
+        with(self.authority.trust(), &keys)
+    }
+}
