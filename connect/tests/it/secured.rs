@@ -26,6 +26,7 @@ async fn tasks_have_the_workers_login_or_their_connectors() {
     platform.create("sink", sink.clone()).await;
     platform.until_lines("out.txt", &["one"]).await;
 
+    sink["file"] = json!("other.txt");
     sink["consumer.override.sasl.jaas.config"] = json!("M required username=pat password=s3cret;");
     platform.create("stranger", sink.clone()).await;
     let failed = platform.until_state("stranger", Some(0), "FAILED").await.to_string();

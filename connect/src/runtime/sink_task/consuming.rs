@@ -122,6 +122,9 @@ fn is_final(error: &ConsumeError) -> bool {
         | ConsumeError::NoGroup => true,
         ConsumeError::Refused { error, .. } => !error.code.is_retriable(),
         ConsumeError::Client(error) => !error.is_retriable(),
+        ConsumeError::Group(client::GroupError::Client { error, .. }) => {
+            error.is_authentication() && !error.is_retriable()
+        }
         ConsumeError::NotAssigned(_) | ConsumeError::Group(_) => false,
     }
 }
