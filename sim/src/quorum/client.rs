@@ -8,6 +8,8 @@ use quorum::node::{ChangeDone, ChangeVotersError, Input, Proposal, ProposeError,
 use quorum::record::ConfigResource;
 use quorum::{Command, Decision, MetadataImage, MetadataRecord};
 
+use super::acl_notes;
+
 /// Writes a number that nobody else writes: once it is answered it must be there for ever.
 #[derive(Debug)]
 pub(crate) struct Note(pub(crate) u64);
@@ -15,11 +17,13 @@ pub(crate) struct Note(pub(crate) u64);
 impl Command for Note {
     type Answer = u64;
 
-    fn decide(self, _: &mut Controller, _: &mut dyn Entropy) -> Decision<u64> {
+    fn decide(self, controller: &mut Controller, entropy: &mut dyn Entropy) -> Decision<u64> {
         let key = format!("{:06}", self.0);
         let resource = notes(self.0);
         let record = MetadataRecord::Config { resource, key, value: Some("x".into()) };
-        Decision { records: vec![record], answer: self.0 }
+        let mut records = vec![record];
+        records.extend(acl_notes::records(self.0, controller, entropy));
+        Decision { records, answer: self.0 }
     }
 }
 
@@ -31,6 +35,7 @@ fn notes(number: u64) -> ConfigResource {
 /// Whether a number is in an image.
 pub(crate) fn has_note(image: &MetadataImage, number: u64) -> bool {
     image.configs(&notes(number)).is_some_and(|notes| notes.contains_key(&format!("{number:06}")))
+        && acl_notes::are_in(image, number)
 }
 
 type NoteAnswer = (u64, Result<u64, ProposeError>);

@@ -12,6 +12,7 @@
 //!
 //! A run has a time of faults, then everything is healed, and the quorum must get on within a bound.
 
+mod acl_notes;
 pub(crate) mod check;
 pub(crate) mod client;
 mod faults;
