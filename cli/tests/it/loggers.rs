@@ -23,7 +23,16 @@ fn worker(kafka: &str) -> (Up, String) {
 }
 
 async fn get(url: &str) -> Value {
-    reqwest::get(url).await.expect("an answer").json().await.expect("JSON")
+    transport::http::plain()
+        .build()
+        .unwrap()
+        .get(url)
+        .send()
+        .await
+        .expect("an answer")
+        .json()
+        .await
+        .expect("JSON")
 }
 
 async fn put(url: &str, level: &str) -> (u16, String) {

@@ -83,7 +83,16 @@ async fn records_that_cannot_be_read_are_skipped_and_counted() {
     }
     platform.start_worker().await;
     platform.until_state("sink", Some(0), "RUNNING").await;
-    let metrics = reqwest::get(platform.url("/metrics")).await.unwrap().text().await.unwrap();
+    let metrics = transport::http::plain()
+        .build()
+        .unwrap()
+        .get(platform.url("/metrics"))
+        .send()
+        .await
+        .unwrap()
+        .text()
+        .await
+        .unwrap();
     for line in [
         "vltava_connect_skipped_records_total{topic=\"connect-configs\"} 1",
         "vltava_connect_skipped_records_total{topic=\"connect-offsets\"} 1",

@@ -199,7 +199,12 @@ async fn admin_requests_are_answered_where_the_settings_say() {
         config.properties.insert("admin.listeners".to_owned(), listeners.to_owned());
         let worker = Worker::start(config).await.unwrap();
         let status = |base: String| async move {
-            let answer = reqwest::get(format!("{base}/admin/loggers")).await;
+            let answer = transport::http::plain()
+                .build()
+                .unwrap()
+                .get(format!("{base}/admin/loggers"))
+                .send()
+                .await;
             answer.map_or(0, |answer| answer.status().as_u16())
         };
         let statuses = (

@@ -83,7 +83,10 @@ async fn a_port_full_of_half_sent_requests_answers_the_next_one() {
         half_sent.push(client);
     }
     let plugins = format!("http://{}/connector-plugins", worker.rest_addr());
-    assert_eq!(reqwest::get(plugins).await.unwrap().status(), 200);
+    assert_eq!(
+        transport::http::plain().build().unwrap().get(plugins).send().await.unwrap().status(),
+        200
+    );
     assert_eq!(half_sent[0].read(&mut [0]).await.unwrap_or(0), 0, "the oldest was closed");
     worker.shutdown().await;
 }

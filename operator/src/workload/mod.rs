@@ -16,7 +16,7 @@ pub(crate) use set::{
 };
 pub(crate) use template::{
     PodPlan, Probes, config_hash_of, config_volume, field, keeps_first_template, labels_volume,
-    mount, resources,
+    mount, resources, variable,
 };
 
 /// User and group of every container, and owner of every volume.

@@ -266,6 +266,11 @@ pub(crate) fn mount(name: &str, path: &str, read_only: bool) -> VolumeMount {
     }
 }
 
+/// An environment variable with a fixed value.
+pub(crate) fn variable(name: &str, value: &str) -> EnvVar {
+    EnvVar { name: name.to_owned(), value: Some(value.to_owned()), value_from: None }
+}
+
 /// A quantity of Kubernetes, such as `1Gi`.
 pub(crate) fn quantity(text: &str) -> Quantity {
     Quantity(text.to_owned())

@@ -20,7 +20,16 @@ impl Platform {
         let registry = Registry::start(config).await.unwrap();
         let url = format!("http://{}", registry.addr());
         let ready = async {
-            while !reqwest::get(format!("{url}/subjects")).await.unwrap().status().is_success() {
+            while !transport::http::plain()
+                .build()
+                .unwrap()
+                .get(format!("{url}/subjects"))
+                .send()
+                .await
+                .unwrap()
+                .status()
+                .is_success()
+            {
                 tokio::time::sleep(std::time::Duration::from_millis(20)).await;
             }
         };

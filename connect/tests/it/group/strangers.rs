@@ -92,8 +92,13 @@ async fn a_stray_leader_does_not_move_the_workers_of_a_shared_config_topic() {
         if shown.contains("config.storage.topic") { Ok(()) } else { Err(shown) }
     })
     .await;
-    let liveness =
-        reqwest::get(format!("http://{}/connector-plugins", worker.rest_addr())).await.unwrap();
+    let liveness = transport::http::plain()
+        .build()
+        .unwrap()
+        .get(format!("http://{}/connector-plugins", worker.rest_addr()))
+        .send()
+        .await
+        .unwrap();
     assert_eq!(liveness.status(), 200);
     stray.shutdown().await;
     until_shared(&[&worker], "unmoved", 1).await;

@@ -77,7 +77,16 @@ pub(crate) fn numbers(range: Range<usize>) -> Vec<String> {
 
 /// The value of one of the worker's metrics, which is named with its labels.
 async fn metric(platform: &Platform, name: &str) -> Option<usize> {
-    let text = reqwest::get(platform.url("/metrics")).await.unwrap().text().await.unwrap();
+    let text = transport::http::plain()
+        .build()
+        .unwrap()
+        .get(platform.url("/metrics"))
+        .send()
+        .await
+        .unwrap()
+        .text()
+        .await
+        .unwrap();
     let name = format!("vltava_connect_{name} ");
     text.lines().find_map(|line| line.strip_prefix(&name)?.parse().ok())
 }

@@ -53,11 +53,10 @@ pub(crate) fn add_to_pod(pod: &mut PodPlan<'_>, wanted: &Wanted, id: i32) {
     if served.iter().any(|(_, address)| address.host == NODE_HOST) {
         pod.env.push(field("HOST_IP", "status.hostIP"));
     }
-    pod.env.push(EnvVar {
-        name: "VLTAVA_COMMAND_CONFIG".to_owned(),
-        value: Some(format!("{TLS_DIR}/{COMMAND_CONFIG}")),
-        value_from: None,
-    });
+    pod.env.push(crate::workload::variable(
+        "VLTAVA_COMMAND_CONFIG",
+        &format!("{TLS_DIR}/{COMMAND_CONFIG}"),
+    ));
     pod.ports.extend([("scram", SCRAM_PORT), ("mtls", MTLS_PORT)]);
     let secret = SecretVolumeSource {
         secret_name: Some(names::keystore(&wanted.name)),

@@ -12,7 +12,7 @@ use crate::api::{self, ApiFailure};
 use crate::context::Context;
 use crate::user::files::{FOLDER, WORKER_FILE};
 use crate::verdict::Verdict;
-use crate::workload::{PodPlan, mount};
+use crate::workload::{PodPlan, mount, variable};
 
 /// Name of the volume with the User's Secret.
 pub(crate) const VOLUME: &str = "login";
@@ -61,6 +61,9 @@ impl Login {
         pod.volumes.push(volume);
         pod.mounts.push(mount(VOLUME, FOLDER, true));
         pod.args.push(format!("{FLAG}={FOLDER}/{WORKER_FILE}"));
+        // For the commands that `kubectl exec` runs.
+        pod.env.push(variable("VLTAVA_COMMAND_CONFIG", &format!("{FOLDER}/{WORKER_FILE}")));
+        pod.env.push(variable("VLTAVA_BOOTSTRAP", &self.bootstrap));
         pod.extra_labels.insert(USER_LABEL.to_owned(), self.user.clone());
         pod.last_words = true;
     }
