@@ -24,6 +24,8 @@ use crate::safety;
 
 /// How long a client may take to send a request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long `/metrics` waits for what is read off the broker's state.
+const READ_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What the broker has got through of its start.
 #[derive(Debug, Default)]
@@ -71,6 +73,7 @@ pub(crate) async fn serve(
 ) {
     let https = access.as_ref().map(|access| access.https.clone());
     let safety = safety::router(Arc::clone(&readiness), access);
+    let scraped = (metrics, Arc::clone(&readiness));
     let ready = || async move {
         match readiness.missing() {
             None => (StatusCode::OK, "ok"),
@@ -80,7 +83,7 @@ pub(crate) async fn serve(
     let router = Router::new()
         .route("/livez", get(|| async { "ok" }))
         .route("/readyz", get(ready))
-        .route("/metrics", get(encode_metrics).with_state(metrics))
+        .route("/metrics", get(encode_metrics).with_state(scraped))
         .merge(safety);
     let limits = Limits { connections, request_timeout: REQUEST_TIMEOUT };
     match https {
@@ -89,8 +92,15 @@ pub(crate) async fn serve(
     }
 }
 
-async fn encode_metrics(State(metrics): State<Arc<Metrics>>) -> Response {
+async fn encode_metrics(
+    State((metrics, readiness)): State<(Arc<Metrics>, Arc<Readiness>)>,
+) -> Response {
     const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+    if let Some(broker) = readiness.broker() {
+        let read = tokio::task::spawn_blocking(move || broker.metrics.state.read(&broker));
+        // Where a disk does not answer, the other metrics are needed all the more.
+        tokio::time::timeout(READ_TIMEOUT, read).await.ok();
+    }
     match metrics.encode() {
         Ok(text) => ([(header::CONTENT_TYPE, OPEN_METRICS)], text).into_response(),
         Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response(),

@@ -59,6 +59,7 @@ mod internal_topics;
 mod listener;
 mod login;
 mod metrics;
+mod metrics_of_state;
 mod partition;
 mod peers;
 mod producer_ids;

@@ -10,7 +10,7 @@ use prometheus_client::registry::Registry;
 use protocol::{ApiKey, ErrorCode};
 
 use crate::connection::ConnectionMetrics;
-
+use crate::metrics_of_state::StateMetrics;
 use crate::quotas::QuotaMetrics;
 
 /// Highest API key whose requests are counted on their own.
@@ -73,6 +73,7 @@ pub(crate) struct Metrics {
     partition_errors: Family<ErrorLabels, Counter>,
     denials: Family<ApiLabels, Counter>,
     pub(crate) quotas: QuotaMetrics,
+    pub(crate) state: StateMetrics,
 }
 
 impl Metrics {
@@ -179,6 +180,7 @@ impl Metrics {
         );
         Self {
             quotas: QuotaMetrics::new(&mut registry),
+            state: StateMetrics::new(&mut registry),
             registry,
             requests,
             bad_requests,

@@ -22,6 +22,11 @@ nameReference:
   - kind: Secret
     version: v1
     fieldSpecs:
+      - {kind: Cluster, path: spec/listeners/certificateSecret}
+      - {kind: Cluster, path: spec/pod/imagePullSecrets/name}
+      - {kind: Connect, path: spec/pod/imagePullSecrets/name}
+      - {kind: SchemaRegistry, path: spec/pod/imagePullSecrets/name}
+      - {kind: StreamsApp, path: spec/pod/imagePullSecrets/name}
       - {kind: StreamsApp, path: spec/schemaRegistry/credentialsSecret}
       - {kind: User, path: spec/authentication/passwordSecret}
   - kind: Topic

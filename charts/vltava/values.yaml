@@ -57,6 +57,24 @@ networkPolicy:
 metrics:
   # A Service for Prometheus to find.
   service: false
+  # PodMonitors for the operator, brokers and workers. Needs the Prometheus Operator.
+  podMonitors:
+    enabled: false
+    # Labels by which Prometheus selects them.
+    labels: {}
+    interval: 30s
+  # A PrometheusRule with the alerts of monitoring/rules.yaml. They need the labels that the PodMonitors give.
+  rules:
+    enabled: false
+    labels: {}
+    # Address at which those who get an alert can read docs/alerts.md.
+    runbooks: docs/alerts.md
+  # ConfigMaps with Grafana's dashboards.
+  dashboards:
+    enabled: false
+    # Labels by which Grafana's sidecar finds them.
+    labels:
+      grafana_dashboard: "1"
 
 # More environment variables, volumes and mounts of the operator's container, as a pod's spec has them.
 extraEnv: []

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::common::{LocalRef, Resources, one};
 use crate::condition::Condition;
+use crate::pod::PodSettings;
 use crate::rules::{fixed, fixed_ref, workload_name};
 
 /// Port of the REST API, in the pods and in their Service.
@@ -108,6 +109,9 @@ pub struct SchemaRegistrySpec {
     /// CPU and memory of each instance. Default: 50m and 64Mi are requested, 512Mi is the limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<Resources>,
+    /// Labels, placement and other settings of the pods.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pod: Option<PodSettings>,
 }
 
 /// The settings of a schema registry.

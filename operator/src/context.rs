@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use crds::Topic;
 use crds::cluster::resource::Cluster;
-use kube::core::DeserializeGuard;
 use kube::runtime::events::Reporter;
 use kube::runtime::reflector::Store;
 use kube::{Client, ResourceExt as _};
@@ -17,11 +16,12 @@ use crate::config::OperatorConfig;
 use crate::connect_rest::ConnectRest;
 use crate::events::Events;
 use crate::fail_point::FailPoints;
+use crate::guarded::Guarded;
 use crate::installation::{Installation, Keeper};
 use crate::kafka::KafkaClients;
 use crate::metrics::Metrics;
 use crate::tenure::Tenure;
-use crate::topic::Others;
+use crate::topic::{Creations, Others, RecentClusters};
 
 /// Longest wait for an answer of a worker's HTTP port.
 pub(crate) const HTTP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -40,8 +40,10 @@ pub(crate) struct Context {
     pub(crate) tenure: Tenure,
     pub(crate) installation: Installation,
     /// The Topic controller's cache. It may lag: nothing destructive is decided by it.
-    pub(crate) topics: Store<DeserializeGuard<Topic>>,
+    pub(crate) topics: Store<Guarded<Topic>>,
     pub(crate) others: Others,
+    pub(crate) creations: Creations,
+    pub(crate) recent_clusters: RecentClusters,
     /// Without it, edits of applications are not compared with their state, and none is reset.
     pub(crate) apps: Option<&'static dyn AppLibrary>,
 }
@@ -51,7 +53,7 @@ impl Context {
         client: Client,
         config: OperatorConfig,
         metrics: Arc<Metrics>,
-        topics: Store<DeserializeGuard<Topic>>,
+        topics: Store<Guarded<Topic>>,
     ) -> Result<Self, reqwest::Error> {
         let http = transport::http::plain().timeout(HTTP_TIMEOUT).no_proxy().build()?;
         let reporter = Reporter {
@@ -72,6 +74,8 @@ impl Context {
             metrics,
             topics,
             others: Others::default(),
+            creations: Creations::default(),
+            recent_clusters: RecentClusters::default(),
             apps: None,
         })
     }

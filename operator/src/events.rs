@@ -5,13 +5,17 @@
 
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
 
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::Client;
-use kube::runtime::events::{Event, Recorder, Reporter};
+use kube::runtime::events::{Event, EventType, Recorder, Reporter};
 
 /// Notes remembered at once. One that has been forgotten becomes a new Event.
 const MAX_NOTES: usize = 1_000;
+/// Most Events of Topics in [`WINDOW`] that are no warnings. Thousands may become ready at once, and their statuses say it too.
+const MAX_OF_TOPICS: u32 = 100;
+const WINDOW: Duration = Duration::from_secs(10);
 
 /// An object's UID, and a note.
 type Said = (Option<String>, Option<String>);
@@ -21,11 +25,18 @@ pub(crate) struct Events {
     client: Client,
     reporter: Reporter,
     recorders: Mutex<HashMap<Said, Recorder>>,
+    /// When the window began, and the Events of Topics since.
+    of_topics: Mutex<(Instant, u32)>,
 }
 
 impl Events {
     pub(crate) fn new(client: Client, reporter: Reporter) -> Self {
-        Self { client, reporter, recorders: Mutex::default() }
+        Self {
+            client,
+            reporter,
+            recorders: Mutex::default(),
+            of_topics: Mutex::new((Instant::now(), 0)),
+        }
     }
 
     /// Publishes an Event of an object.
@@ -34,8 +45,23 @@ impl Events {
         event: &Event,
         object: &ObjectReference,
     ) -> Result<(), kube::Error> {
+        let is_routine =
+            event.type_ == EventType::Normal && object.kind.as_deref() == Some("Topic");
+        if is_routine && !self.has_room() {
+            return Ok(());
+        }
         let said = (object.uid.clone(), event.note.clone());
         self.recorder(said).publish(event, object).await
+    }
+
+    /// Counts an Event of a Topic, and says whether it may be published.
+    fn has_room(&self) -> bool {
+        let mut window = self.of_topics.lock().unwrap_or_else(PoisonError::into_inner);
+        if window.0.elapsed() >= WINDOW {
+            *window = (Instant::now(), 0);
+        }
+        window.1 = window.1.saturating_add(1);
+        window.1 <= MAX_OF_TOPICS
     }
 
     fn recorder(&self, said: Said) -> Recorder {

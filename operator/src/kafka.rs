@@ -8,7 +8,7 @@ mod login;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use client::{Admin, ApiError, ClientError, ConfigOp, NewTopic, RaftVoter};
+use client::{Admin, ApiError, ClientError, ConfigOp, RaftVoter};
 use protocol::ErrorCode;
 
 pub(crate) use self::clients::KafkaClients;
@@ -20,7 +20,7 @@ use crate::config::AppProblem;
 const ORDER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// An order to Kafka failed.
-#[derive(Debug, thiserror::Error)]
+#[derive(Clone, Debug, thiserror::Error)]
 pub(crate) enum KafkaFailure {
     /// The broker understood and refused; trying the same again cannot help.
     #[error("{0}")]
@@ -150,19 +150,6 @@ impl KafkaClients {
             topic.error.as_ref().is_some_and(|e| e.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
         });
         Ok(missing.map(|topic| topic.name).collect())
-    }
-
-    pub(crate) async fn create_topic(
-        &self,
-        address: &str,
-        name: &str,
-        partitions: i32,
-        replicas: Option<i32>,
-        configs: BTreeMap<String, String>,
-    ) -> Result<(), KafkaFailure> {
-        let replication_factor = replicas.map_or(-1, |r| i16::try_from(r).unwrap_or(i16::MAX));
-        let topic = NewTopic { name: name.to_owned(), partitions, replication_factor, configs };
-        first(within(self.admin(address).create_topics(vec![topic])).await?)
     }
 
     pub(crate) async fn grow_topic(

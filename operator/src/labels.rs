@@ -24,6 +24,9 @@ pub(crate) const BROKER_ID: &str = "vltava.dev/broker-id";
 /// On a Cluster: another value restarts its brokers. On the template of a broker's pod: the value for which it was restarted last.
 pub(crate) const RESTART: &str = "vltava.dev/restart";
 
+/// On a Cluster whose spec names no image: while this is the operator's default image, the brokers move to it.
+pub(crate) const UPGRADE_TO: &str = "vltava.dev/upgrade-to";
+
 /// On a Cluster: `true` leaves the levels of features as they are after an upgrade, so that the older image can be started again.
 pub(crate) const KEEP_FEATURES: &str = "vltava.dev/keep-features";
 

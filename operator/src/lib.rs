@@ -35,6 +35,7 @@ mod events;
 mod eviction;
 mod fail_point;
 mod finalizer;
+mod guarded;
 mod hash;
 mod health;
 mod installation;

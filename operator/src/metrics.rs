@@ -26,6 +26,12 @@ struct ResultLabels {
 }
 
 #[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
+struct StateLabels {
+    kind: &'static str,
+    state: &'static str,
+}
+
+#[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
 struct EvictionLabel {
     result: &'static str,
 }
@@ -57,6 +63,7 @@ pub(crate) struct Metrics {
     evictions: Family<EvictionLabel, Counter>,
     leading: Gauge<f64, AtomicU64>,
     expiry: Family<CertificateLabels, Gauge>,
+    objects: Family<StateLabels, Gauge>,
 }
 
 impl Metrics {
@@ -79,13 +86,21 @@ impl Metrics {
             "When a cluster's certificates end",
             expiry.clone(),
         );
-        Self { registry, expiry, reconciles, seconds, status_writes, evictions, leading }
+        let objects = Family::default();
+        registry.register("objects", "Objects by kind and state", objects.clone());
+        Self { registry, objects, expiry, reconciles, seconds, status_writes, evictions, leading }
     }
 
     /// Counts a reconcile; `result` is `ready`, `working`, `stalled`, `deleted` or `error`.
     pub(crate) fn reconciled(&self, kind: &'static str, result: &'static str, took: Duration) {
         self.reconciles.get_or_create(&ResultLabels { kind, result }).inc();
         self.seconds.get_or_create(&KindLabel { kind }).observe(took.as_secs_f64());
+    }
+
+    /// Says how many objects of a kind are `ready`, `working` or `stalled`.
+    pub(crate) fn set_objects(&self, kind: &'static str, state: &'static str, count: usize) {
+        let count = i64::try_from(count).unwrap_or(i64::MAX);
+        self.objects.get_or_create(&StateLabels { kind, state }).set(count);
     }
 
     /// Counts a write of a status.

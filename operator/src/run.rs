@@ -22,6 +22,7 @@ use crate::config::OperatorConfig;
 use crate::context::Context;
 use crate::definitions;
 use crate::drive;
+use crate::guarded::Guarded;
 use crate::health::{self, HealthError};
 use crate::labels::MANAGED_SELECTOR;
 use crate::lease::{Leadership, LeaseError};
@@ -29,7 +30,7 @@ use crate::metrics::Metrics;
 use crate::other_release;
 use crate::patience;
 use crate::watches::{
-    Guarded, Scope, any, of_cluster, of_connector, on_change, on_connect, on_topic, users_of,
+    Scope, any, of_cluster, of_connector, on_change, on_connect, on_topic, users_of,
 };
 use crate::webhook::{self, ServerError, WebhookServer};
 

@@ -11,7 +11,7 @@ use crds::streams_app::resource::StreamsApp;
 use crds::user::resource::User;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Service};
-use kube::core::{DeserializeGuard, NamespaceResourceScope};
+use kube::core::NamespaceResourceScope;
 use kube::runtime::controller::Controller;
 use kube::runtime::reflector::{ObjectRef, Store};
 use kube::runtime::watcher;
@@ -19,12 +19,10 @@ use kube::{Api, Client, Resource, ResourceExt as _};
 
 use crate::api::Namespaced;
 use crate::cluster;
+use crate::guarded::Guarded;
 use crate::labels::MANAGED_SELECTOR;
 use crate::user::cluster_namespace;
 use crate::watch_backoff::WatchBackoff;
-
-/// An object of a kind, or what is wrong with it.
-pub(crate) type Guarded<K> = DeserializeGuard<K>;
 
 /// Where the controllers look.
 pub(crate) struct Scope {
@@ -122,7 +120,7 @@ where
     move |changed: Guarded<O>| {
         let (namespace, name) = (changed.namespace(), changed.name_any());
         let state = store.state();
-        let refers = |k: &K| k.namespace() == namespace && reference(k) == name;
+        let refers = |k: &K| k.meta().namespace == namespace && reference(k) == name;
         let hits = state.iter().filter(|guard| guard.0.as_ref().is_ok_and(refers));
         hits.map(|guard| ObjectRef::from_obj(guard.as_ref())).collect()
     }

@@ -95,7 +95,7 @@ fn offline(name: &str) -> DescribeLogDirsResult {
 }
 
 /// Bytes of the volume, and those that are free.
-fn disk_space(dir: &Path) -> Option<(i64, i64)> {
+pub(crate) fn disk_space(dir: &Path) -> Option<(i64, i64)> {
     let volume = rustix::fs::statvfs(dir).ok()?;
     let bytes = |blocks: u64| i64::try_from(blocks.saturating_mul(volume.f_frsize)).ok();
     Some((bytes(volume.f_blocks)?, bytes(volume.f_bavail)?))

@@ -86,6 +86,24 @@ async fn metric(broker: &BrokerHandle, name: &str) -> String {
 }
 
 #[tokio::test]
+async fn metrics_show_the_version_the_controller_and_the_space_of_each_directory() {
+    let root = TempDir::new().unwrap();
+    let mut config = config(root.path());
+    config.admin_listen = Some((std::net::Ipv4Addr::LOCALHOST, 0).into());
+    let broker = Broker::start(config).await.unwrap();
+    create_alone(&broker).await;
+    let build = format!("vltava_broker_build_info{{version=\"{}\"}}", env!("CARGO_PKG_VERSION"));
+    assert_eq!(metric(&broker, &build).await, "1");
+    assert_eq!(metric(&broker, "vltava_broker_has_controller").await, "1");
+    assert_eq!(metric(&broker, "vltava_broker_leaderless_partitions").await, "0");
+    for directory in ["a", "b"].map(|name| root.path().join(name)) {
+        let size =
+            format!("vltava_broker_log_dir_size_bytes{{directory=\"{}\"}}", directory.display());
+        assert!(metric(&broker, &size).await.parse::<u64>().unwrap() > 0);
+    }
+}
+
+#[tokio::test]
 async fn replicas_are_spread_and_found_again() {
     let root = TempDir::new().unwrap();
     let broker = start(root.path()).await;

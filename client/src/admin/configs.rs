@@ -1,4 +1,6 @@
-//! Configs of topics and groups.
+//! Configs of topics and groups, and the defaults of all brokers.
+
+use std::collections::BTreeMap;
 
 use protocol::messages::describe_configs_request::DescribeConfigsResource;
 use protocol::messages::describe_configs_response::DescribeConfigsResult;
@@ -12,6 +14,7 @@ use crate::{ApiError, ClientError};
 
 /// Kafka's resource types.
 const TOPIC: i8 = 2;
+const BROKER: i8 = 4;
 pub(crate) const GROUP: i8 = 32;
 /// `ConfigSource.DYNAMIC_TOPIC_CONFIG`.
 const SOURCE_TOPIC: i8 = 1;
@@ -96,6 +99,27 @@ impl Admin {
         changes: Vec<(String, ConfigOp)>,
     ) -> Result<(), ClientError> {
         self.alter_configs(GROUP, group, changes).await
+    }
+
+    /// The dynamic defaults of all brokers; those with secret values are left out.
+    pub async fn default_broker_configs(&self) -> Result<BTreeMap<String, String>, ClientError> {
+        let resource = DescribeConfigsResource {
+            resource_type: BROKER,
+            resource_name: protocol::Str::default(),
+            configuration_keys: None,
+        };
+        let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
+        let result = self.call(&request).await?.results.into_iter().next();
+        let entries = configs(result.ok_or(ClientError::Incomplete("the configs"))?)?;
+        Ok(entries.into_iter().filter_map(|entry| Some((entry.name, entry.value?))).collect())
+    }
+
+    /// Changes dynamic defaults of all brokers, all or none.
+    pub async fn alter_default_broker_configs(
+        &self,
+        changes: Vec<(String, ConfigOp)>,
+    ) -> Result<(), ClientError> {
+        self.alter_configs(BROKER, "", changes).await
     }
 
     async fn alter_configs(

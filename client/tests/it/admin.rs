@@ -70,6 +70,32 @@ async fn configs_are_set_and_reset() {
 }
 
 #[tokio::test]
+async fn a_default_of_all_brokers_is_set_holds_for_topics_and_is_deleted() {
+    const KEY: &str = "log.cleaner.delete.retention.ms";
+    let cluster = Cluster::start().await;
+    let (admin, name) = (cluster.client().admin(), cluster.topic(1).await);
+    let values = async || {
+        let described = admin.describe_topic_configs(from_ref(&name)).await.unwrap();
+        let mut entries = described[0].1.as_ref().unwrap().iter();
+        let of_topic = entries.find(|e| e.name == "delete.retention.ms").unwrap().value.clone();
+        (admin.default_broker_configs().await.unwrap().remove(KEY), of_topic.unwrap())
+    };
+    let longer = "86400001".to_owned();
+    for (change, expected) in [
+        (ConfigOp::Set(longer.clone()), (Some(longer.clone()), longer)),
+        (ConfigOp::Delete, (None, "86400000".to_owned())),
+    ] {
+        admin.alter_default_broker_configs(vec![(KEY.to_owned(), change)]).await.unwrap();
+        let changed = async {
+            while values().await != expected {
+                tokio::time::sleep(Duration::from_millis(5)).await;
+            }
+        };
+        assert!(tokio::time::timeout(PATIENCE, changed).await.is_ok(), "{expected:?}");
+    }
+}
+
+#[tokio::test]
 async fn offsets_are_listed() {
     let cluster = Cluster::start().await;
     let client = cluster.client();

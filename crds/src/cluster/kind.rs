@@ -45,6 +45,12 @@ macro_rules! cluster {
                 description = "Brokers that are ready."
             ),
             printcolumn(
+                name = "Version",
+                type_ = "string",
+                json_path = ".status.version",
+                description = "Version that the brokers report."
+            ),
+            printcolumn(
                 name = "Bootstrap",
                 type_ = "string",
                 json_path = ".status.bootstrap",

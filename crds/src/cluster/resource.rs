@@ -22,7 +22,8 @@ super::kind::cluster! {
         /// Broker configuration, by Kafka's keys, such as `auto.create.topics.enable` or `log.retention.hours`.
         /// Addresses, ids, racks and folders are the operator's and may not be set here. From three brokers on, unless
         /// `default.replication.factor` is set, it is 3, and so is that of the offsets topic, with
-        /// `min.insync.replicas` 2. A change restarts the brokers, one at a time, when they say that it is safe.
+        /// `min.insync.replicas` 2. Keys that running brokers take up, such as `log.retention.ms`, are set without a restart. Another
+        /// change restarts the brokers, one at a time, when they say that it is safe.
         #[serde(
             default,
             skip_serializing_if = "BTreeMap::is_empty",
@@ -63,6 +64,13 @@ pub struct ClusterStatus {
     /// How clients are let in. A cluster that is open to everybody has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub security: Option<SecurityStatus>,
+    /// The version that the brokers reported when all of them last served; several are separated by commas.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
+    /// The operator's default image, while brokers keep an earlier default. As the value of the annotation `vltava.dev/upgrade-to`, it
+    /// moves them to it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub available_image: Option<String>,
 }
 
 impl From<super::ClusterStatus> for ClusterStatus {

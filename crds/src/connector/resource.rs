@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{ConnectorState, ConnectorStatus, OPERATOR_KEYS};
 use crate::common::{LocalRef, Resources, Storage, one};
 use crate::config;
+use crate::pod::Placement;
 use crate::user::access::Access;
 
 super::kind::connector! {
@@ -64,6 +65,9 @@ pub struct Workers {
     /// CPU and memory of each worker. Default: 100m and 128Mi are requested, 1Gi is the limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<Resources>,
+    /// Where the workers run. Other settings of pods take the right to edit the Connect.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pod: Option<Placement>,
 }
 
 impl Connector {

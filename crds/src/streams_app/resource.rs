@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::StreamsAppStatus;
 use crate::common::{LocalRef, Resources, Storage, one};
+use crate::pod::PodSettings;
 use crate::user::access::Access;
 
 /// Annotation: each new value stops the workers, deletes the application's state and offsets, and starts them again, once.
@@ -70,6 +71,9 @@ super::kind::streams_app! {
         /// CPU and memory of each worker. Default: 100m and 128Mi are requested, 1Gi is the limit.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub resources: Option<Resources>,
+        /// Labels, placement and other settings of the pods.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub pod: Option<PodSettings>,
     }
 }
 

@@ -14,7 +14,7 @@ fn references(kind: &str, path: &str, schema: &Value, found: &mut BTreeSet<Strin
     for (name, field) in schema["properties"].as_object().into_iter().flatten() {
         let path = format!("{path}/{name}");
         let names_topic = name.to_lowercase().ends_with("topic") || name == "to";
-        if name.ends_with("Ref") {
+        if name.ends_with("Ref") || name == "imagePullSecrets" {
             found.insert(format!("{kind} {path}/name"));
         } else if name == "reads" || name == "writes" {
             found.insert(format!("{kind} {path}"));

@@ -5,6 +5,8 @@ mod connect_workers;
 #[cfg(feature = "kubernetes-long")]
 mod event_time;
 mod kustomize;
+#[cfg(feature = "kubernetes-long")]
+mod many_topics;
 mod node_drain;
 mod operator;
 mod orders;

@@ -9,7 +9,7 @@ use e2e::kubectl::{Pod, kubectl, repository};
 use e2e::{process, wait};
 use serde_json::Value;
 
-const NAMESPACE: &str = "vltava-system";
+pub(crate) const NAMESPACE: &str = "vltava-system";
 
 const DEADLINE: Duration = Duration::from_secs(150);
 

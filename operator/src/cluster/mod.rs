@@ -21,11 +21,13 @@ mod limit;
 mod names;
 mod perform;
 mod plan;
+mod run_time;
 mod security;
 mod situation;
 mod status;
 mod turns;
 mod validate;
+mod version;
 
 use std::time::Duration;
 
@@ -99,6 +101,8 @@ async fn reconcile(seen: &Cluster, ctx: &Context) -> Result<Outcome<ClusterStatu
     apply::mend_sets(ctx, &wanted, &live).await;
     let identity = apply::write_identity(ctx, &wanted, &live).await?;
     live.identity = identity.or(live.identity);
+    let identity = run_time::write(ctx, &live, &wanted.run_time).await?;
+    live.identity = identity.or(live.identity);
     let exposure = security::expose(ctx, &mut wanted, &live).await;
     let certificates = security::keep_certificates(ctx, &wanted, &live).await?;
     if let Some(verdict) = certificates.problem.clone().filter(|_| certificates.are_missing) {
@@ -134,9 +138,12 @@ async fn run_brokers(
     let mut status = ClusterStatus::from(status::observe(wanted, live));
     security::add_to_status(&mut status, (wanted, live), certificates);
     status.scaling = (pass.scaling != Scaling::default()).then_some(pass.scaling);
+    status.version.clone_from(&live.status.version);
+    status.available_image = version::available(wanted, &ctx.config.image);
+    let configs = run_time::apply(ctx, (wanted, live), pass.verdict.is_none()).await?;
     let verdict = match pass.verdict.or(change).or(remark) {
         Some(verdict) => verdict,
-        None => status::noting(pass.note, status::serves(ctx, wanted, &mut status).await),
+        None => settled(ctx, wanted, &mut status, pass.note, configs).await,
     };
     let suspect = wanted.ids().into_iter().find_map(|id| suspect(&wanted.name, live, id));
     let verdict = causes::explain(ctx, &wanted.namespace, suspect, verdict).await;
@@ -150,6 +157,28 @@ async fn run_brokers(
         _ => POLL,
     };
     Ok(Outcome::Found { verdict, status, again: Some(again) })
+}
+
+/// What to say when the brokers are those that the spec asks for, given what came of the configs that change at run time.
+async fn settled(
+    ctx: &Context,
+    wanted: &Wanted,
+    status: &mut ClusterStatus,
+    note: Option<String>,
+    configs: Option<Verdict>,
+) -> Verdict {
+    let verdict = status::serves(ctx, wanted, status).await;
+    if !matches!(verdict, Verdict::Ready(..)) {
+        return verdict;
+    }
+    status.version = version::reported(ctx, wanted).await.or(status.version.take());
+    let overridden = match configs {
+        Some(Verdict::Ready(_, text)) => Some(text),
+        Some(unready) => return unready,
+        None => None,
+    };
+    let notes = [version::advice(status), note, overridden];
+    notes.into_iter().fold(verdict, |verdict, note| status::noting(note, verdict))
 }
 
 /// StatefulSets of brokers whose pods may be deleted: none of them is the last that holds a deleted volume.

@@ -114,6 +114,8 @@ mod tests {
             known: Known::Pending,
             config: Default::default(),
             config_later: Default::default(),
+            run_time: Default::default(),
+            pod: Default::default(),
             withheld: Vec::new(),
             noted: Default::default(),
             storage: Default::default(),

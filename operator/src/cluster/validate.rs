@@ -14,12 +14,13 @@ use super::existing;
 use super::identity::{self, Identity, Known, Noted, Traces};
 use super::joining;
 use super::names;
+use super::run_time::{self, Record};
 use super::security::{self, Protection};
 use crate::api;
-use crate::labels::{KEEP_FEATURES, RESTART};
+use crate::labels::{KEEP_FEATURES, RESTART, UPGRADE_TO};
 use crate::properties;
 use crate::verdict::Verdict;
-use crate::workload::{Image, whole_units};
+use crate::workload::{Image, PodExtras, whole_units};
 
 /// What the cluster will be. The steps after this one do not read the spec.
 #[derive(Clone, Debug)]
@@ -34,9 +35,12 @@ pub(crate) struct Wanted {
     pub(crate) known: Known,
     /// What is to be noted of the cluster before anything is done.
     pub(crate) noted: Noted,
+    /// The brokers' file.
     pub(crate) config: BTreeMap<String, String>,
-    /// The same once the brokers that go have gone.
+    /// The whole configuration once the brokers that go have gone.
     pub(crate) config_later: BTreeMap<String, String>,
+    pub(crate) run_time: Record,
+    pub(crate) pod: PodExtras,
     /// Brokers whose volumes are gone, and must not be made anew yet.
     pub(crate) withheld: Vec<i32>,
     pub(crate) storage: Storage,
@@ -113,21 +117,28 @@ pub(crate) fn validate(
         // Only a broker that is told the cluster's id may join, and only the first one can say it.
         ids = vec![0];
     }
+    let upgrades =
+        object.annotations().get(UPGRADE_TO).is_some_and(|to| to.trim() == default_image);
     let broker = |id: &i32| {
         let others = live.sets.iter().filter(|set| !api::is_deleted(*set));
-        let sets = live.set(&names::broker(&name, *id)).into_iter().chain(others);
+        let sets =
+            live.set(&names::broker(&name, *id)).into_iter().chain(others).filter(|_| !upgrades);
         Broker { id: *id, image: Image::choose(spec.image.as_deref(), sets, default_image) }
     };
     let withheld = joining::withheld(&name, live, known.identity());
     let habits = existing::habits(live, known.identity(), most);
     let noted = known.identity().map(|identity| identity.noted.clone()).unwrap_or_default();
+    let config = with_defaults(&spec.config, most, habits);
+    let run_time = Record::next(run_time::read(live).as_ref(), &config);
     Ok(Wanted {
         namespace: object.namespace().unwrap_or_default(),
         owner: object.controller_owner_ref(&()),
         brokers: ids.iter().map(broker).collect(),
         complete: ids.len() == all,
         known,
-        config: with_defaults(&spec.config, most, habits),
+        config: run_time.file(config),
+        run_time,
+        pod: PodExtras::of(spec.pod.as_ref())?,
         config_later: with_defaults(&spec.config, all, habits),
         withheld,
         noted: Noted {

@@ -15,7 +15,7 @@ use super::{names, size};
 use crate::references::{cluster_serving, cluster_there};
 use crate::user::worker::Login;
 use crate::verdict::Verdict;
-use crate::workload::{Image, live_claims};
+use crate::workload::{Image, PodExtras, live_claims};
 use crate::{claim_owner, properties};
 
 /// How long a worker's tasks may take to have their records acknowledged and their offsets written when the pod goes. Kafka's
@@ -41,6 +41,7 @@ pub(crate) struct Wanted {
     pub(crate) config: BTreeMap<String, String>,
     pub(crate) storage: Storage,
     pub(crate) resources: Option<Resources>,
+    pub(crate) pod: PodExtras,
     pub(crate) image: Image,
     /// The template of the pods that are there.
     pub(crate) template: Option<PodTemplateSpec>,
@@ -95,6 +96,7 @@ pub(crate) fn validate(
         config,
         storage: spec.storage.clone(),
         resources: spec.resources.clone(),
+        pod: PodExtras::of(spec.pod.as_ref())?,
         image,
         template: live.set.as_ref().and_then(|set| Some(set.spec.as_ref()?.template.clone())),
         claims: live_claims(live.set.as_ref()),

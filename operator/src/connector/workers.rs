@@ -5,6 +5,7 @@
 use crds::Reason;
 use crds::connect::resource::{Connect, ConnectSpec};
 use crds::connector::resource::{Connector, Workers, workers_name};
+use crds::pod::PodSettings;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Resource as _, ResourceExt as _};
 
@@ -48,13 +49,18 @@ fn next(object: &Connector, found: Option<&Connect>) -> Option<Connect> {
     is_due.then(|| Connect { spec, ..found.clone() })
 }
 
-/// Image and configuration, but for the config topic, stay as whoever may edit the Connect has set them.
+/// Image, configuration but for the config topic, and settings of pods but for their placement stay as whoever may edit the Connect has set them.
 fn spec(object: &Connector, workers: &Workers, found: Option<&ConnectSpec>) -> ConnectSpec {
     let mut spec = found.cloned().unwrap_or_else(|| ConnectSpec::new(workers.cluster_ref.clone()));
     spec.cluster_ref = workers.cluster_ref.clone();
     spec.replicas = workers.replicas;
     spec.storage = workers.storage.clone();
     spec.resources.clone_from(&workers.resources);
+    let (mut pod, placement) =
+        (spec.pod.unwrap_or_default(), workers.pod.clone().unwrap_or_default());
+    pod.node_selector = placement.node_selector;
+    pod.topology_spread_constraints = placement.topology_spread_constraints;
+    spec.pod = (pod != PodSettings::default()).then_some(pod);
     spec.config.insert(CONFIG_TOPIC.to_owned(), config_topic(object));
     spec
 }

@@ -1,5 +1,7 @@
 //! Runs the steps of one kind for each of its objects, and writes what they found into the status.
 
+mod census;
+
 use std::future::Future;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -9,7 +11,7 @@ use futures_util::StreamExt as _;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
-use kube::core::{DeserializeGuard, error_boundary::InvalidObject};
+use kube::core::error_boundary::InvalidObject;
 use kube::runtime::controller::{Action, Config, Controller, Error};
 use kube::runtime::events::{Event, EventType};
 use serde::Serialize;
@@ -18,11 +20,14 @@ use tokio_util::sync::CancellationToken;
 
 use crate::api::{self, ApiFailure, Namespaced};
 use crate::context::Context;
+use crate::guarded::Guarded;
 use crate::installation::Keeper;
 use crate::verdict::Verdict;
 
 /// Objects of one kind that are reconciled at once.
 const CONCURRENCY: u16 = 16;
+/// The same of Topics: thousands may come at once, and their passes mostly wait.
+const TOPICS_CONCURRENCY: u16 = 64;
 /// When to look again whether the lease is this operator's. If it is not, the process is about to end.
 const WITHOUT_LEASE: Duration = Duration::from_secs(5);
 /// When to look again whether another installation of the operator still looks after a namespace.
@@ -97,12 +102,14 @@ pub(crate) use reconciled;
 
 /// Runs a controller until it is told to stop.
 pub(crate) async fn run<K: Reconciled>(
-    controller: Controller<DeserializeGuard<K>>,
+    controller: Controller<Guarded<K>>,
     ctx: Arc<Context>,
     stop: CancellationToken,
 ) {
+    let concurrency = if K::KIND == crds::Topic::KIND { TOPICS_CONCURRENCY } else { CONCURRENCY };
+    let counting = census::keep(controller.store(), Arc::clone(&ctx.metrics));
     let controller = controller
-        .with_config(Config::default().concurrency(CONCURRENCY))
+        .with_config(Config::default().concurrency(concurrency))
         .graceful_shutdown_on(stop.cancelled_owned());
     let results = controller.run(
         |object, ctx: Arc<Context>| async move { one::<K>(&object, &ctx).await },
@@ -111,21 +118,20 @@ pub(crate) async fn run<K: Reconciled>(
         },
         ctx,
     );
-    results
-        .for_each(|result| async {
-            match result {
-                Ok(_) | Err(Error::ObjectNotFound(_)) => {}
-                Err(error) => tracing::warn!(kind = K::KIND, %error, "the controller had an error"),
-            }
-        })
-        .await;
+    let running = results.for_each(|result| async {
+        match result {
+            Ok(_) | Err(Error::ObjectNotFound(_)) => {}
+            Err(error) => tracing::warn!(kind = K::KIND, %error, "the controller had an error"),
+        }
+    });
+    tokio::select! {
+        () = running => {}
+        never = counting => match never {},
+    }
 }
 
 /// One pass over one object.
-async fn one<K: Reconciled>(
-    guard: &DeserializeGuard<K>,
-    ctx: &Context,
-) -> Result<Action, ApiFailure> {
+async fn one<K: Reconciled>(guard: &Guarded<K>, ctx: &Context) -> Result<Action, ApiFailure> {
     let began = Instant::now();
     if !ctx.tenure.holds().await? {
         tracing::warn!(kind = K::KIND, "another operator holds the lease: nothing is done");

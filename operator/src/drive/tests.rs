@@ -4,7 +4,6 @@ use crds::Topic;
 use crds::cluster::resource::Cluster;
 use crds::connect::resource::Connect;
 use crds::streams_app::resource::StreamsApp;
-use kube::core::DeserializeGuard;
 use kube::{Resource, ResourceExt as _};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -19,6 +18,7 @@ mod connectors;
 mod events;
 mod identity;
 mod images;
+mod operating;
 mod schema_registry;
 mod security;
 mod storage_class;
@@ -32,6 +32,7 @@ mod zones;
 
 use super::{Reconciled, UNREACHABLE, again, one};
 use crate::api::ApiFailure;
+use crate::guarded::Guarded;
 use crate::kafka::KafkaClients;
 use crate::preview::Previewer;
 use crate::testing::FakeApi;
@@ -47,7 +48,7 @@ fn path<K: Resource<DynamicType = ()>>(name: &str) -> String {
     format!("/apis/vltava.dev/v1alpha1/namespaces/shop/{}/{name}", K::plural(&()))
 }
 
-fn guard<K: Reconciled + DeserializeOwned>(api: &FakeApi, name: &str) -> DeserializeGuard<K> {
+fn guard<K: Reconciled + DeserializeOwned>(api: &FakeApi, name: &str) -> Guarded<K> {
     serde_json::from_value(api.get(&path::<K>(name)).unwrap()).unwrap()
 }
 
@@ -171,7 +172,7 @@ async fn a_cluster_is_applied_with_its_pods_last_and_the_same_way_again() {
     let set = api.get(last).unwrap();
     assert_eq!(set["spec"]["template"]["spec"]["containers"][0]["image"], "vltava:1");
     assert_eq!(set["metadata"]["ownerReferences"][0]["uid"], "u-demo");
-    let cluster: DeserializeGuard<Cluster> = guard(&api, "demo");
+    let cluster: Guarded<Cluster> = guard(&api, "demo");
     assert_eq!(cluster.name_any(), "demo");
     one::<Cluster>(&cluster, &ctx).await.unwrap();
     // The same again, but for what is made once: the identity, certificates, and a StatefulSet that is as it should be.

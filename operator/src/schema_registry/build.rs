@@ -77,7 +77,7 @@ fn template(wanted: &Wanted) -> PodTemplateSpec {
     if let Some(login) = &wanted.login {
         login.add_to(&mut pod);
     }
-    pod.template()
+    wanted.pod.added_to(pod.template())
 }
 
 /// `$(POD_NAME)` is filled in by the kubelet.

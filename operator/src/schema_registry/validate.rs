@@ -8,7 +8,7 @@ use super::dereference::Live;
 use crate::references::{cluster_ready, cluster_there};
 use crate::user::worker::Login;
 use crate::verdict::Verdict;
-use crate::workload::Image;
+use crate::workload::{Image, PodExtras};
 
 /// What the registry will be. The steps after this one do not read the spec.
 #[derive(Debug)]
@@ -22,6 +22,7 @@ pub(super) struct Wanted {
     pub(super) replicas: i32,
     pub(super) config: SchemaRegistryConfig,
     pub(super) resources: Option<Resources>,
+    pub(super) pod: PodExtras,
     pub(super) image: Image,
 }
 
@@ -48,6 +49,7 @@ pub(super) fn validate(
         replicas: spec.replicas,
         config: spec.config.clone(),
         resources: spec.resources.clone(),
+        pod: PodExtras::of(spec.pod.as_ref())?,
         image: Image::choose(spec.image.as_deref(), kept, default_image),
     })
 }

@@ -76,9 +76,10 @@ async fn topics(object: &StreamsApp, ctx: &Context, address: &str) -> Topics {
 
 /// Whether a Topic object stands for a topic of the application's cluster.
 fn is_promised(object: &StreamsApp, ctx: &Context, topic: &str) -> bool {
-    ctx.topics.state().iter().filter_map(|guard| guard.0.as_ref().ok()).any(|t| {
+    let stands_for_it = |t: &crds::Topic| {
         t.kafka_name() == topic
             && t.namespace() == object.namespace()
             && t.spec.cluster_ref == object.spec.cluster_ref
-    })
+    };
+    ctx.topics.find(|guard| guard.0.as_ref().is_ok_and(stands_for_it)).is_some()
 }

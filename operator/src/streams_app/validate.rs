@@ -15,12 +15,13 @@ use crate::hash;
 use crate::references::{awaited, cluster_serving, cluster_there};
 use crate::user::worker::Login;
 use crate::verdict::Verdict;
-use crate::workload::{Image, live_claims};
+use crate::workload::{Image, PodExtras, live_claims};
 
 /// Largest `app.yaml`, in bytes: a ConfigMap takes 1 MiB in all.
 const MAX_APP_BYTES: usize = 900 * 1024;
 /// Fields that the workers do not read: a change of them restarts nothing.
-const OPERATOR_FIELDS: &[&str] = &["replicas", "resources", "storage", "image", "tests", "access"];
+const OPERATOR_FIELDS: &[&str] =
+    &["replicas", "resources", "storage", "image", "tests", "access", "pod"];
 
 /// What the application will be. The steps after this one do not read the spec.
 #[derive(Clone, Debug)]
@@ -49,6 +50,7 @@ pub(crate) struct Wanted {
     pub(crate) registry_secret: Option<String>,
     pub(crate) storage: Storage,
     pub(crate) resources: Option<Resources>,
+    pub(crate) pod: PodExtras,
     pub(crate) image: Image,
     /// The template of the pods that are there.
     pub(crate) template: Option<PodTemplateSpec>,
@@ -108,6 +110,7 @@ pub(crate) fn validate(
         registry_secret: spec.schema_registry.as_ref().and_then(|r| r.credentials_secret.clone()),
         storage: spec.storage.clone(),
         resources: spec.resources.clone(),
+        pod: PodExtras::of(spec.pod.as_ref())?,
         image: Image::choose(
             spec.image.as_deref(),
             live.login.image_source(unedited),

@@ -1,5 +1,6 @@
 //! Step four: the order reaches Kafka.
 
+use client::NewTopic;
 use crds::Topic;
 use crds::cluster::resource::Cluster;
 use kube::ResourceExt as _;
@@ -8,7 +9,7 @@ use super::plan::Change;
 use crate::api;
 use crate::cluster;
 use crate::context::Context;
-use crate::kafka::KafkaFailure;
+use crate::kafka::{KafkaFailure, within};
 use crate::safety::{Done, MovesAnswer, Order, SafetyFailure, begin_limited};
 
 pub(crate) async fn apply(
@@ -19,7 +20,10 @@ pub(crate) async fn apply(
 ) -> Result<(), KafkaFailure> {
     match change {
         Change::Create { partitions, replicas, configs } => {
-            ctx.kafka.create_topic(address, name, partitions, replicas, configs).await
+            let replication_factor = replicas.map_or(-1, |r| i16::try_from(r).unwrap_or(i16::MAX));
+            let topic = NewTopic { name: name.to_owned(), partitions, replication_factor, configs };
+            let admin = ctx.kafka.admin(address);
+            ctx.creations.create(address, topic, |all| within(admin.create_topics(all))).await
         }
         Change::Grow { to, .. } => ctx.kafka.grow_topic(address, name, to).await,
         Change::Configure(changes) => ctx.kafka.alter_topic(address, name, changes).await,

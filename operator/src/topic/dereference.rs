@@ -17,24 +17,20 @@ pub(crate) struct Found {
 
 pub(crate) async fn dereference(object: &Topic, ctx: &Context) -> Result<Found, ApiFailure> {
     let namespace = object.namespace().unwrap_or_default();
-    let cluster = ClusterFound::get(ctx, &namespace, &object.spec.cluster_ref.name).await?;
-    let state = ctx.topics.state();
-    let others = state.iter().filter_map(|guard| guard.0.as_ref().ok());
-    Ok(Found { cluster, older: older(object, others) })
+    let cluster = ctx.recent_clusters.get(ctx, &namespace, &object.spec.cluster_ref.name).await?;
+    let older = ctx.topics.find(|other| other.0.as_ref().is_ok_and(|other| yields(object, other)));
+    Ok(Found { cluster, older: older.map(|older| older.name_any()) })
 }
 
-/// Two objects for one topic would fight for ever: the older one has it.
-fn older<'a>(object: &Topic, others: impl Iterator<Item = &'a Topic>) -> Option<String> {
-    let age =
-        |t: &Topic| (t.metadata.creation_timestamp.clone().map(|t| t.0), t.metadata.uid.clone());
-    let mine = age(object);
-    others
-        .filter(|t| t.metadata.uid != object.metadata.uid && !api::is_deleted(*t))
-        .filter(|t| {
-            t.namespace() == object.namespace() && t.spec.cluster_ref == object.spec.cluster_ref
-        })
-        .find(|t| t.kafka_name() == object.kafka_name() && age(t) < mine)
-        .map(|t| t.name_any())
+/// Two objects for one topic would fight for ever: the older one has it. Each pass asks this of all Topics, so it copies nothing.
+fn yields(object: &Topic, other: &Topic) -> bool {
+    let created = |topic: &Topic| topic.metadata.creation_timestamp.as_ref().map(|time| time.0);
+    other.kafka_name() == object.kafka_name()
+        && other.metadata.namespace == object.metadata.namespace
+        && other.spec.cluster_ref == object.spec.cluster_ref
+        && other.metadata.uid != object.metadata.uid
+        && !api::is_deleted(other)
+        && (created(other), &other.metadata.uid) < (created(object), &object.metadata.uid)
 }
 
 #[cfg(test)]
@@ -52,16 +48,13 @@ mod tests {
     #[test]
     fn the_oldest_object_has_the_topic() {
         let (first, second) = (topic("a", "1", 1), topic("b", "2", 2));
-        assert_eq!(older(&second, [&first, &second].into_iter()), Some("a".to_owned()));
-        assert_eq!(older(&first, [&first, &second].into_iter()), None);
+        assert!(yields(&second, &first));
+        assert!(!yields(&first, &second) && !yields(&first, &first));
     }
 
     #[test]
     fn of_two_of_the_same_second_one_has_it() {
         let (first, second) = (topic("a", "1", 1), topic("b", "2", 1));
-        let losers = [&first, &second]
-            .into_iter()
-            .filter(|t| older(t, [&first, &second].into_iter()).is_some());
-        assert_eq!(losers.count(), 1);
+        assert_ne!(yields(&first, &second), yields(&second, &first));
     }
 }

@@ -1,11 +1,13 @@
 //! `Topic`: created, grown and configured through Kafka's own admin protocol. Drift is put right.
 
 mod apply;
+mod creations;
 mod delete;
 mod dereference;
 mod grace;
 mod others;
 mod plan;
+mod recent;
 mod unready;
 mod validate;
 
@@ -13,7 +15,9 @@ use std::time::Duration;
 
 use crds::{Reason, Topic, TopicReassignment, TopicStatus};
 
+pub(crate) use self::creations::Creations;
 pub(crate) use self::others::Others;
+pub(crate) use self::recent::RecentClusters;
 use crate::api::{self, ApiFailure};
 use crate::context::Context;
 use crate::drive::{Outcome, reconciled};
@@ -26,6 +30,8 @@ reconciled!(Topic, TopicStatus, topic);
 
 /// When to compare a ready topic with its spec again; a fifth more or less, so that topics do not all come at once.
 const RESYNC: Duration = Duration::from_secs(60);
+/// With many Topics it is this much for each, so that 50 are compared in a second.
+const RESYNC_PER_TOPIC: Duration = Duration::from_millis(20);
 /// When to try again what waits for a cluster; a change of the cluster comes by itself.
 const POLL: Duration = Duration::from_secs(5);
 /// When to look again at moves, and to begin the next ones.
@@ -43,7 +49,8 @@ async fn reconcile(object: &Topic, ctx: &Context) -> Result<Outcome<TopicStatus>
         Ok(cluster) => unready::judge(object, cluster, carry_out(object, ctx, cluster).await),
         Err(verdict) => Ok(Seen::only(verdict)),
     };
-    Ok(outcome(object, verdict))
+    let topics = u32::try_from(ctx.topics.len()).unwrap_or(u32::MAX);
+    Ok(outcome(object, verdict, RESYNC.max(RESYNC_PER_TOPIC.saturating_mul(topics))))
 }
 
 /// What a pass found.
@@ -97,10 +104,28 @@ async fn carry_out(
     tracing::info!(topic = name, ?change, "changing a topic");
     let text = change.describe();
     apply::apply(ctx, address, name, change).await?;
+    if live.is_none()
+        && let Some(made) = as_made(object, ctx, cluster).await
+    {
+        return Ok(made);
+    }
     Ok(seen(Verdict::working(Reason::Applying, text)))
 }
 
-fn outcome(object: &Topic, result: Result<Seen, KafkaFailure>) -> Outcome<TopicStatus> {
+/// A topic that has just been created, if it is ready already: that saves a pass and a write of the status.
+async fn as_made(object: &Topic, ctx: &Context, cluster: &ClusterFound) -> Option<Seen> {
+    let live = ctx.kafka.topic(&cluster.address, object.kafka_name()).await.ok()??;
+    let is_done = matches!(plan::plan(&object.spec, Some(&live), false), plan::Plan::Nothing);
+    let verdict = plan::ready(object, &live, cluster.copies);
+    let is_ready = is_done && matches!(verdict, Verdict::Ready(..));
+    is_ready.then(|| Seen { live: Some(live), ..Seen::only(verdict) })
+}
+
+fn outcome(
+    object: &Topic,
+    result: Result<Seen, KafkaFailure>,
+    resync: Duration,
+) -> Outcome<TopicStatus> {
     let mut status = object.status.clone().unwrap_or_default();
     status.topic_name = Some(object.kafka_name().to_owned());
     let verdict = match result {
@@ -123,7 +148,7 @@ fn outcome(object: &Topic, result: Result<Seen, KafkaFailure>) -> Outcome<TopicS
     };
     let verdict = verdict::keep_ready(&status.conditions, object.metadata.generation, verdict);
     let again = match &verdict {
-        Verdict::Ready(..) => RESYNC.mul_f64(0.8 + 0.4 * fastrand::f64()),
+        Verdict::Ready(..) => resync.mul_f64(0.8 + 0.4 * fastrand::f64()),
         Verdict::Working(Reason::Applying, _) => Duration::from_millis(50),
         Verdict::Working(Reason::Reassigning, _) => MOVING,
         Verdict::Working(..) => POLL,

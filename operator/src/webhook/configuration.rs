@@ -12,13 +12,13 @@ use k8s_openapi::api::admissionregistration::v1::{
 };
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{Api, Patch, PatchParams};
-use kube::core::DeserializeGuard;
 use kube::runtime::reflector::Store;
 use kube::{Client, ResourceExt as _};
 use tokio::time::Instant;
 
 use super::server::{EVICT, PREVIEW};
 use crate::api::ApiFailure;
+use crate::guarded::Guarded;
 use crate::pki::{self, Material, Serving};
 
 /// The field manager, which has this name since evictions were all that was asked about.
@@ -49,7 +49,7 @@ impl Place {
 pub(crate) async fn keep(
     client: Client,
     place: Place,
-    clusters: Store<DeserializeGuard<Cluster>>,
+    clusters: Store<Guarded<Cluster>>,
     serving: Serving,
 ) {
     if clusters.wait_until_ready().await.is_err() {
@@ -70,7 +70,7 @@ pub(crate) async fn keep(
 }
 
 /// `namespace/name` of each Cluster.
-fn names(clusters: &Store<DeserializeGuard<Cluster>>) -> BTreeSet<String> {
+fn names(clusters: &Store<Guarded<Cluster>>) -> BTreeSet<String> {
     let state = clusters.state();
     let all = state.iter().map(|guard| {
         let meta = match &guard.0 {

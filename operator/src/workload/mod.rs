@@ -5,6 +5,7 @@ mod pods;
 mod quantity;
 mod service;
 mod set;
+mod settings;
 mod template;
 
 pub(crate) use image::{IMAGE_FROM, Image, live_claims};
@@ -14,6 +15,7 @@ pub(crate) use service::{headless, service};
 pub(crate) use set::{
     SetState, StatefulSetPlan, budget, claim, claim_of, is_on_delete, service_account, set_state,
 };
+pub(crate) use settings::PodExtras;
 pub(crate) use template::{
     PodPlan, Probes, config_hash_of, config_volume, field, keeps_first_template, labels_volume,
     mount, resources, variable,

@@ -32,7 +32,8 @@ pub(super) fn claim(wanted: &Wanted, broker: &Broker) -> PersistentVolumeClaim {
     workload::claim(meta, &wanted.storage)
 }
 
-pub(super) fn stateful_set(wanted: &Wanted, broker: &Broker, properties: &str) -> StatefulSet {
+pub(super) fn stateful_set(wanted: &Wanted, broker: &Broker) -> StatefulSet {
+    let properties = &*hashed_properties(wanted);
     let labels = names::labels(&wanted.name);
     let mut meta = labels.meta(
         names::broker(&wanted.name, broker.id),
@@ -74,7 +75,7 @@ pub(super) fn stateful_set(wanted: &Wanted, broker: &Broker, properties: &str) -
         selector,
         replicas: 1,
         service: names::headless(&wanted.name),
-        template: pod.template(),
+        template: wanted.pod.added_to(pod.template()),
         claims: Vec::new(),
         delete_claims: false,
     };
@@ -113,7 +114,12 @@ fn spec_hash(wanted: &Wanted, broker: &Broker, properties: &str) -> String {
     let resources = serde_json::to_string(&resources(wanted)).unwrap_or_default();
     let security = security::args(wanted, broker.id);
     let parts = [properties, &broker.image.name, &resources];
-    hash::of(parts.into_iter().chain(security.iter().map(String::as_str)))
+    let pod = wanted.pod.fingerprint();
+    hash::of(parts.into_iter().chain(security.iter().chain(&pod).map(String::as_str)))
+}
+
+fn hashed_properties(wanted: &Wanted) -> String {
+    properties::trimmed(&wanted.run_time.hashed(&wanted.config))
 }
 
 /// Whether a StatefulSet is what the spec asks for.
@@ -121,7 +127,7 @@ pub(crate) fn is_current(wanted: &Wanted, broker: &Broker, set: &StatefulSet) ->
     if !is_restarted(wanted, set) {
         return false;
     }
-    let (properties, resources) = (properties::trimmed(&wanted.config), resources(wanted));
+    let (properties, resources) = (hashed_properties(wanted), resources(wanted));
     if let Some(hash) = set.metadata.annotations.as_ref().and_then(|a| a.get(SPEC_HASH)) {
         return *hash == spec_hash(wanted, broker, &properties);
     }
@@ -130,6 +136,7 @@ pub(crate) fn is_current(wanted: &Wanted, broker: &Broker, set: &StatefulSet) ->
     let annotations = template.metadata.as_ref().and_then(|m| m.annotations.as_ref());
     let container = template.spec.as_ref().and_then(|s| s.containers.first());
     security::args(wanted, broker.id).is_empty()
+        && wanted.pod.fingerprint().is_none()
         && annotations.and_then(|a| a.get(CONFIG_HASH)) == Some(&hash::of([properties.as_str()]))
         && container.is_some_and(|c| {
             c.image.as_deref() == Some(&broker.image.name)

@@ -40,7 +40,7 @@ pub(crate) fn build(wanted: &Wanted) -> Children {
 pub(crate) fn set(wanted: &Wanted, id: i32) -> Option<StatefulSet> {
     let own = wanted.brokers.iter().find(|b| b.id == id);
     let broker = Broker { id, ..own.or(wanted.brokers.first())?.clone() };
-    Some(broker::stateful_set(wanted, &broker, &properties::trimmed(&wanted.config)))
+    Some(broker::stateful_set(wanted, &broker))
 }
 
 #[cfg(test)]

@@ -15,6 +15,7 @@ use kube::{Client, ResourceExt as _};
 
 use super::access;
 use super::dereference::dereference;
+use super::run_time::{self, Record};
 use super::validate::{Wanted, validate};
 use crate::api::ApiFailure;
 use crate::kafka::KafkaClients;
@@ -43,6 +44,7 @@ pub(crate) async fn foresee(
         // Who goes changes the configuration of those that stay, in the end.
         Ok(wanted) => Wanted {
             config: wanted.config_later.clone(),
+            run_time: Record::next(Some(&wanted.run_time), &wanted.config_later),
             security: wanted.security.at_goal(),
             ..wanted
         },
@@ -55,7 +57,10 @@ pub(crate) async fn foresee(
     let brokers = access::brokers((http, kafka), (&name, &namespace), parts, authority.as_ref());
     let asked = tokio::time::timeout(BROKERS_TIMEOUT, toll::ask(&change, &brokers)).await;
     let toll = asked.unwrap_or_else(|_| toll::nobody_said(BROKERS_TIMEOUT));
-    Ok(words::sentences(&change, &toll, edited))
+    let set = wanted.run_time.changed_since(&run_time::read(&live).unwrap_or_default());
+    let mut sentences = words::sentences(&change, &toll, edited);
+    sentences.extend(words::at_run_time(&change, &set));
+    Ok(sentences)
 }
 
 #[cfg(test)]

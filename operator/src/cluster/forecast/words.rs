@@ -26,6 +26,12 @@ pub(super) fn sentences(change: &Change, toll: &Toll, edited: &[String]) -> Vec<
     all.map(shorten).collect()
 }
 
+/// Configs that running brokers take up, unless they restart anyway.
+pub(super) fn at_run_time(change: &Change, keys: &[String]) -> Option<String> {
+    let text = || shorten(format!("{} would change without a restart", names(keys)));
+    (change.restarts.is_empty() && !keys.is_empty()).then(text)
+}
+
 fn added(change: &Change, toll: &Toll) -> Option<String> {
     let (adds, there) = (&change.adds, &change.there);
     if adds.is_empty() {

@@ -65,7 +65,7 @@ fn template(wanted: &Wanted, properties: &str) -> PodTemplateSpec {
     if let Some(login) = &wanted.login {
         login.add_to(&mut pod);
     }
-    let mut template = pod.template();
+    let mut template = wanted.pod.added_to(pod.template());
     if let Some(pod) = template.spec.as_mut().filter(|_| wanted.has_several) {
         size::add_image_check(pod);
     }

@@ -70,7 +70,7 @@ pub(super) fn stateful_set(wanted: &Wanted) -> StatefulSet {
         selector: labels.selector(),
         replicas: if wanted.stops_all { 0 } else { wanted.replicas },
         service: common,
-        template: pod.template(),
+        template: wanted.pod.added_to(pod.template()),
         claims: wanted.claims.clone().unwrap_or_else(claim),
         // State is in changelog topics too, so its volumes may go with the application.
         delete_claims: true,

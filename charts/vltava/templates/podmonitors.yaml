@@ -1,0 +1,51 @@
+{{- if .Values.metrics.podMonitors.enabled }}
+{{- /* By component: the port with the metrics, the label that names the pod's object, and what Prometheus calls that. */}}
+{{- $components := dict
+  "operator" (list "http")
+  "broker" (list "admin" "cluster" "vltava_cluster")
+  "connect" (list "rest" "connect" "vltava_connect")
+  "streams" (list "admin" "streams_app" "vltava_app")
+  "registry" (list "rest" "schema_registry" "vltava_registry") }}
+{{- range $component, $of := $components }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ include "vltava.fullname" $ }}-{{ $component }}
+  namespace: {{ $.Release.Namespace }}
+  labels:
+    {{- include "vltava.labels" $ | nindent 4 }}
+    {{- with $.Values.metrics.podMonitors.labels }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+spec:
+  {{- if eq $component "operator" }}
+  selector:
+    matchLabels:
+      {{- include "vltava.selector" $ | nindent 6 }}
+  {{- else }}
+  namespaceSelector:
+    {{- if $.Values.watchNamespace }}
+    matchNames: [{{ $.Values.watchNamespace | quote }}]
+    {{- else }}
+    any: true
+    {{- end }}
+  selector:
+    matchLabels:
+      app.kubernetes.io/managed-by: vltava-operator
+      app.kubernetes.io/component: {{ $component }}
+  {{- end }}
+  podMetricsEndpoints:
+    - port: {{ first $of }}
+      interval: {{ $.Values.metrics.podMonitors.interval }}
+      {{- if eq $component "operator" }}
+      # The metrics of certificates name the namespace of their Cluster.
+      honorLabels: true
+      {{- else }}
+      relabelings:
+        - action: replace
+          sourceLabels: [__meta_kubernetes_pod_label_vltava_dev_{{ index $of 1 }}]
+          targetLabel: {{ last $of }}
+      {{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,68 @@
+//! Broker configs that the operator changes without a restart.
+//!
+//! Each may be a cluster-wide default in Kafka, and running brokers take it up. `min.insync.replicas` is not among them: its default
+//! depends on the number of brokers and on other keys, and changes by a roll with them. Nor are the rates of moves, which Rebalances set.
+
+const KEYS: &[&str] = &[
+    "compression.gzip.level",
+    "compression.type",
+    "compression.zstd.level",
+    "group.consumer.assignment.interval.ms",
+    "group.streams.assignment.interval.ms",
+    "log.cleaner.backoff.ms",
+    "log.cleaner.dedupe.buffer.size",
+    "log.cleaner.delete.retention.ms",
+    "log.cleaner.io.max.bytes.per.second",
+    "log.cleaner.max.compaction.lag.ms",
+    "log.cleaner.min.cleanable.ratio",
+    "log.cleaner.min.compaction.lag.ms",
+    "log.cleanup.policy",
+    "log.flush.interval.messages",
+    "log.flush.interval.ms",
+    "log.index.interval.bytes",
+    "log.index.size.max.bytes",
+    "log.message.timestamp.after.max.ms",
+    "log.message.timestamp.before.max.ms",
+    "log.message.timestamp.type",
+    "log.retention.bytes",
+    "log.retention.ms",
+    "log.roll.jitter.ms",
+    "log.roll.ms",
+    "log.segment.bytes",
+    "max.connection.creation.rate",
+    "max.connections",
+    "max.connections.per.ip",
+    "max.connections.per.ip.overrides",
+    "message.max.bytes",
+    "num.replica.fetchers",
+    "producer.id.expiration.ms",
+    "transaction.partition.verification.enable",
+    "unclean.leader.election.enable",
+];
+
+pub(super) fn contains(key: &str) -> bool {
+    KEYS.contains(&key)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_manual_names_each_and_brokers_take_it_as_a_cluster_wide_default() {
+        let manual = include_str!("../../../../docs/operating.md");
+        let tables = [
+            include_str!("../../../../broker/src/config/table/groups.rs"),
+            include_str!("../../../../broker/src/config/table/log.rs"),
+            include_str!("../../../../broker/src/config/table/network.rs"),
+            include_str!("../../../../broker/src/config/table/transactions.rs"),
+        ]
+        .concat();
+        for key in KEYS {
+            assert!(manual.contains(&format!("`{key}`")), "{key}");
+            let (_, definition) = tables.split_once(&format!("name: \"{key}\",")).expect(key);
+            let (_, update) = definition.split_once("update: ").unwrap();
+            assert!(update.starts_with("ClusterWide"), "{key}");
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! Keys of `spec.config` that change without a restart, as cluster-wide dynamic defaults.
+//!
+//! What was in the spec when brokers last restarted for their configuration is in their file, and only a restart takes it out. Keys that
+//! came later are dynamic defaults alone. The [`Record`] says which is which, and which defaults are the operator's; it is kept beside the
+//! cluster's identity, and is written before the brokers are asked.
+
+mod keys;
+mod record;
+
+use std::time::Duration;
+
+use client::ConfigOp;
+use crds::Reason;
+use k8s_openapi::api::core::v1::ConfigMap;
+
+pub(super) use self::record::Record;
+use super::dereference::Live;
+use super::names;
+use super::validate::Wanted;
+use crate::api::{self, ApiFailure};
+use crate::context::Context;
+use crate::kafka::KafkaFailure;
+use crate::verdict::Verdict;
+use crate::workload::{PodState, pod_state};
+
+/// Key of the record in the ConfigMap of the cluster's identity.
+const KEY: &str = "runTimeConfigs";
+/// Longest wait for the brokers: the rest of a pass may be what brings them back.
+const TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The record as it was last written.
+pub(super) fn read(live: &Live) -> Option<Record> {
+    serde_json::from_str(live.identity.as_ref()?.data.as_ref()?.get(KEY)?).ok()
+}
+
+/// Writes a record unless it is there; gives the ConfigMap as it is then, if it has changed.
+pub(super) async fn write(
+    ctx: &Context,
+    live: &Live,
+    record: &Record,
+) -> Result<Option<ConfigMap>, ApiFailure> {
+    let Some(there) = live.identity.as_ref().filter(|_| read(live).as_ref() != Some(record)) else {
+        return Ok(None);
+    };
+    let changes = [(KEY.to_owned(), serde_json::to_string(record).ok())].into();
+    api::set_data(&ctx.client, there, &changes).await
+}
+
+/// Brings the dynamic defaults to the spec, also while some brokers are away. Those that left it go only `is_settled`: until a roll is
+/// over, what was below them may be outdated. Gives what to say of a cluster that is otherwise ready, unless all is as the spec asks.
+pub(super) async fn apply(
+    ctx: &Context,
+    (wanted, live): (&Wanted, &Live),
+    is_settled: bool,
+) -> Result<Option<Verdict>, ApiFailure> {
+    let serves = live.pods.iter().any(|pod| pod_state(pod) == PodState::Ready);
+    if !wanted.run_time.has_defaults() || !serves {
+        return Ok(None);
+    }
+    let admin = ctx.kafka.admin(&names::bootstrap(&wanted.name, &wanted.namespace));
+    let ask = async {
+        let there = admin.default_broker_configs().await?;
+        let plan = wanted.run_time.plan(&there, is_settled);
+        if !plan.changes.is_empty() {
+            let keys: Vec<_> = plan.changes.iter().map(|(key, _)| key).collect();
+            tracing::info!(cluster = wanted.name, ?keys, "changing broker configs at run time");
+            let change = |(key, value): &(String, Option<String>)| {
+                (key.clone(), value.clone().map_or(ConfigOp::Delete, ConfigOp::Set))
+            };
+            admin.alter_default_broker_configs(plan.changes.iter().map(change).collect()).await?;
+        }
+        Ok(plan)
+    };
+    let silent = |_| Err(KafkaFailure::Later("the brokers do not answer".to_owned()));
+    Ok(match tokio::time::timeout(TIMEOUT, ask).await.unwrap_or_else(silent) {
+        Ok(plan) => {
+            write(ctx, live, &plan.then).await?;
+            plan.verdict()
+        }
+        Err(KafkaFailure::Refused(text)) => Some(Verdict::stalled(
+            Reason::BrokerRefused,
+            format!("the brokers refuse spec.config, and run on as before: {text}"),
+        )),
+        Err(KafkaFailure::Later(text)) => {
+            Some(Verdict::working(Reason::Applying, format!("spec.config is being set: {text}")))
+        }
+    })
+}

@@ -1,0 +1,128 @@
+//! What is known of the configs that change at run time, and what follows from it. Pure.
+
+use std::collections::BTreeMap;
+
+use crds::Reason;
+use serde::{Deserialize, Serialize};
+
+use super::keys;
+use crate::labels::Map;
+use crate::verdict::Verdict;
+use crate::{hash, properties};
+
+/// Most values that are remembered of a key beside the first, while brokers take none of them.
+const MAX_TRIED: usize = 8;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Record {
+    /// Hash of the other keys when brokers last restarted for their configuration.
+    others: String,
+    /// The keys of this kind then. These values stay in the hashes of pods.
+    in_file: Map,
+    /// Dynamic defaults that the spec asks for.
+    asked: Map,
+    /// Values that the operator may have set. A dynamic default with another one is somebody else's.
+    own: BTreeMap<String, Vec<String>>,
+}
+
+/// What is to be done with the dynamic defaults.
+#[derive(Debug)]
+pub(super) struct Plan {
+    /// `None` deletes.
+    pub(super) changes: Vec<(String, Option<String>)>,
+    /// Keys of the spec that somebody else has set.
+    foreign: Vec<String>,
+    /// The record once the changes are made.
+    pub(super) then: Record,
+}
+
+impl Record {
+    /// The record for a configuration. Where there was none, as after an upgrade of the operator, all of it is in the file.
+    pub(crate) fn next(before: Option<&Self>, config: &Map) -> Self {
+        let (dynamic, others): (Map, Map) =
+            config.clone().into_iter().partition(|(key, _)| keys::contains(key));
+        let others = hash::of([properties::trimmed(&others).as_str()]);
+        let is_running = |before: &&Self| {
+            before.others == others && before.in_file.keys().all(|key| dynamic.contains_key(key))
+        };
+        // Brokers that restart anyway get everything, so that none is without a key for a moment.
+        let in_file = before.filter(is_running).map_or(&dynamic, |before| &before.in_file).clone();
+        let mut own = before.map(|before| before.own.clone()).unwrap_or_default();
+        let mut asked = Map::new();
+        for (key, value) in dynamic {
+            if in_file.get(&key) == Some(&value) && !own.contains_key(&key) {
+                continue;
+            }
+            let (values, value) = (own.entry(key.clone()).or_default(), value.trim().to_owned());
+            if !values.contains(&value) {
+                if values.len() > MAX_TRIED {
+                    values.remove(1);
+                }
+                values.push(value.clone());
+            }
+            asked.insert(key, value);
+        }
+        Self { others, in_file, asked, own }
+    }
+
+    /// What the brokers' file holds of a configuration.
+    pub(crate) fn file(&self, mut config: Map) -> Map {
+        config.retain(|key, _| !keys::contains(key) || self.in_file.contains_key(key));
+        config
+    }
+
+    /// What of a configuration restarts brokers when it changes.
+    pub(crate) fn hashed(&self, config: &Map) -> Map {
+        let mut config = self.file(config.clone());
+        config.extend(self.in_file.clone());
+        config
+    }
+
+    /// Keys whose dynamic default is another one than it was.
+    pub(crate) fn changed_since(&self, before: &Self) -> Vec<String> {
+        let differs = |key: &&String| self.asked.get(*key) != before.asked.get(*key);
+        self.own.keys().filter(differs).cloned().collect()
+    }
+
+    pub(super) fn has_defaults(&self) -> bool {
+        !self.own.is_empty()
+    }
+
+    pub(super) fn plan(&self, there: &Map, may_delete: bool) -> Plan {
+        let mut plan = Plan { changes: Vec::new(), foreign: Vec::new(), then: self.clone() };
+        for (key, own) in &self.own {
+            let (now, asked) = (there.get(key), self.asked.get(key));
+            if asked.is_none() && !may_delete {
+                continue;
+            }
+            if now.is_some_and(|now| !own.contains(now)) {
+                plan.foreign.extend(asked.map(|_| key.clone()));
+            } else if now != asked {
+                // The broker that answered may be behind, so what was there is forgotten only when the change has been seen.
+                plan.changes.push((key.clone(), asked.cloned()));
+                continue;
+            }
+            match asked {
+                Some(asked) => plan.then.own.insert(key.clone(), vec![asked.clone()]),
+                None => plan.then.own.remove(key),
+            };
+        }
+        plan
+    }
+}
+
+impl Plan {
+    /// What to say once the changes are made; a ready verdict is a remark.
+    pub(super) fn verdict(&self) -> Option<Verdict> {
+        if !self.changes.is_empty() {
+            return Some(Verdict::working(Reason::Applying, "spec.config is being set"));
+        }
+        let keys = self.foreign.join(", ");
+        let text = format!("somebody else's cluster-wide default overrides spec.config: {keys}");
+        (!keys.is_empty()).then(|| Verdict::ready(text))
+    }
+}
+
+#[cfg(test)]
+mod tests;

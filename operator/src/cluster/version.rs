@@ -1,0 +1,60 @@
+//! Which version the brokers run, and whether the operator has another image for them.
+
+use std::collections::BTreeSet;
+
+use crds::cluster::resource::ClusterStatus;
+use futures_util::future::try_join_all;
+
+use super::names;
+use super::validate::Wanted;
+use crate::context::Context;
+use crate::labels::UPGRADE_TO;
+use crate::workload::ADMIN_PORT;
+
+/// How the line with the version begins in a broker's metrics.
+const METRIC: &str = "vltava_broker_build_info{version=\"";
+/// The release that has no such line.
+const FIRST_RELEASE: &str = "0.1.0";
+const MAX_CHARS: usize = 40;
+
+/// What the brokers report; `None` unless all of them answer.
+pub(super) async fn reported(ctx: &Context, wanted: &Wanted) -> Option<String> {
+    let ask = |id| async move {
+        let host = names::host(&wanted.name, id, &wanted.namespace);
+        let answer = ctx.http.get(format!("http://{host}:{ADMIN_PORT}/metrics")).send().await?;
+        answer.error_for_status()?.text().await.map(|metrics| version_in(&metrics))
+    };
+    let versions = try_join_all(wanted.ids().into_iter().map(ask)).await.ok()?;
+    Some(Vec::from_iter(BTreeSet::from_iter(versions)).join(","))
+}
+
+fn version_in(metrics: &str) -> String {
+    let version = metrics.lines().find_map(|line| line.strip_prefix(METRIC)?.split('"').next());
+    version.unwrap_or(FIRST_RELEASE).chars().take(MAX_CHARS).collect()
+}
+
+/// The operator's default image, if a broker keeps an earlier default.
+pub(super) fn available(wanted: &Wanted, default_image: &str) -> Option<String> {
+    let mut images = wanted.brokers.iter().map(|broker| &broker.image);
+    let is_behind = images.any(|image| !image.is_named && image.name != default_image);
+    is_behind.then(|| default_image.to_owned())
+}
+
+/// How to get that image.
+pub(super) fn advice(status: &ClusterStatus) -> Option<String> {
+    let image = status.available_image.as_ref()?;
+    Some(format!("the annotation {UPGRADE_TO}={image} moves them to the operator's image"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_version_is_read_off_the_metrics() {
+        let metrics =
+            "# TYPE vltava_broker_build info\nvltava_broker_build_info{version=\"1.2.3\"} 1\n";
+        assert_eq!(version_in(metrics), "1.2.3");
+        assert_eq!(version_in("vltava_broker_partitions 3\n"), FIRST_RELEASE);
+    }
+}

@@ -1,0 +1,39 @@
+//! Counts the objects of a kind by their state, for the metrics.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use kube::runtime::reflector::Store;
+
+use super::Reconciled;
+use crate::guarded::Guarded;
+use crate::metrics::Metrics;
+use crate::verdict;
+
+const INTERVAL: Duration = Duration::from_secs(10);
+
+pub(super) async fn keep<K: Reconciled>(
+    store: Store<Guarded<K>>,
+    metrics: Arc<Metrics>,
+) -> Infallible {
+    loop {
+        let states: Vec<_> = store.state().iter().map(|object| state(object)).collect();
+        for state in ["ready", "working", "stalled"] {
+            metrics.set_objects(K::KIND, state, states.iter().filter(|s| **s == state).count());
+        }
+        tokio::time::sleep(INTERVAL).await;
+    }
+}
+
+fn state<K: Reconciled>(object: &Guarded<K>) -> &'static str {
+    let Ok(object) = &object.0 else { return "stalled" };
+    let conditions = object.status().map(K::conditions).unwrap_or_default();
+    if verdict::is_stalled(conditions) {
+        "stalled"
+    } else if verdict::is_ready(conditions, object.meta().generation) {
+        "ready"
+    } else {
+        "working"
+    }
+}

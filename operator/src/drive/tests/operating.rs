@@ -1,0 +1,81 @@
+//! Settings of pods, configs that change at run time, and upgrades on request.
+
+use super::*;
+use crate::config::OperatorConfig;
+use crate::context::Context;
+
+const SET: &str = "/apis/apps/v1/namespaces/shop/statefulsets/demo-1";
+
+/// The StatefulSets that two passes write. A broker that crashes gets a changed spec without anybody being asked.
+async fn restarted(api: &FakeApi, ctx: &Context) -> Vec<String> {
+    api.writes();
+    for _ in 0..2 {
+        one::<Cluster>(&guard(api, "demo"), ctx).await.unwrap();
+    }
+    sets(&api.writes()).iter().map(ToString::to_string).collect()
+}
+
+fn edit(api: &FakeApi, edit: impl FnOnce(&mut Value)) {
+    let mut cluster = api.get(&path::<Cluster>("demo")).unwrap();
+    edit(&mut cluster);
+    api.put(&path::<Cluster>("demo"), cluster);
+}
+
+#[tokio::test]
+async fn settings_of_pods_reach_one_broker_at_a_time() {
+    let (api, ctx) = three_brokers(Some(1)).await;
+    let pod = json!({
+        "labels": {"team": "a"}, "annotations": {"note": "b"}, "nodeSelector": {"pool": "kafka"}, "priorityClassName": "high",
+        "tolerations": [{"key": "kafka", "operator": "Exists"}], "imagePullSecrets": [{"name": "pull"}],
+        "affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": []}}},
+        "topologySpreadConstraints": [{"maxSkew": 1, "topologyKey": "rack", "whenUnsatisfiable": "DoNotSchedule"}]});
+    edit(&api, |cluster| cluster["spec"]["pod"] = pod.clone());
+    assert_eq!(restarted(&api, &ctx).await, ["demo-1"]);
+    let template = api.get(SET).unwrap()["spec"]["template"].take();
+    let (metadata, spec) = (&template["metadata"], &template["spec"]);
+    assert_eq!(
+        (&metadata["labels"]["team"], &metadata["annotations"]["note"]),
+        (&json!("a"), &json!("b"))
+    );
+    for field in [
+        "nodeSelector",
+        "priorityClassName",
+        "tolerations",
+        "imagePullSecrets",
+        "topologySpreadConstraints",
+    ] {
+        assert_eq!(spec[field], pod[field], "{field}");
+    }
+    assert_eq!(spec["affinity"]["nodeAffinity"], pod["affinity"]["nodeAffinity"]);
+    assert!(spec["affinity"]["podAntiAffinity"].is_object());
+}
+
+#[tokio::test]
+async fn a_config_that_changes_at_run_time_is_foretold_and_restarts_nobody() {
+    let (api, ctx) = three_brokers(Some(1)).await;
+    let config = json!({"num.partitions": "1", "log.retention.ms": "5"});
+    let told = warnings(&api, &ctx, "/spec/config", config.clone()).await;
+    assert_eq!(told, json!(["log.retention.ms would change without a restart"]));
+    edit(&api, |cluster| cluster["spec"]["config"] = config);
+    assert_eq!(restarted(&api, &ctx).await, [""; 0]);
+}
+
+#[tokio::test]
+async fn brokers_move_to_the_operators_image_when_the_annotation_names_it() {
+    let (api, ctx) = three_brokers(Some(1)).await;
+    let config = OperatorConfig { image: "vltava:3".into(), ..ctx.config.clone() };
+    let ctx = Context { config, ..ctx };
+    let ask = |image: &str| {
+        edit(&api, |c| c["metadata"]["annotations"] = json!({"vltava.dev/upgrade-to": image}));
+    };
+    let available =
+        || api.get(&path::<Cluster>("demo")).unwrap()["status"]["availableImage"].take();
+    ask("vltava:2");
+    assert_eq!(restarted(&api, &ctx).await, [""; 0], "it was meant for an earlier operator");
+    assert_eq!(available(), "vltava:3");
+    ask("vltava:3");
+    assert_eq!(restarted(&api, &ctx).await, ["demo-1"]);
+    let template = api.get(SET).unwrap()["spec"]["template"].take();
+    assert_eq!(template["spec"]["containers"][0]["image"], "vltava:3");
+    assert_eq!(available(), Value::Null);
+}

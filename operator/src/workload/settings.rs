@@ -1,0 +1,126 @@
+//! What `spec.pod` adds to a template. Pure.
+
+use crds::Reason;
+use crds::pod::PodSettings;
+use k8s_openapi::api::core::v1::{PodSpec, PodTemplateSpec};
+use serde_json::Value;
+
+use crate::labels::{Map, ZONE};
+use crate::verdict::Verdict;
+
+/// Prefix of the labels and annotations by which the operator, Services and NetworkPolicies know pods.
+const OWN_PREFIX: &str = "vltava.dev/";
+/// The operator's labels beside those.
+const OWN_LABELS: [&str; 4] =
+    ["app.kubernetes.io/name", "app.kubernetes.io/component", "app.kubernetes.io/managed-by", ZONE];
+
+/// Checked settings. The default adds nothing.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct PodExtras {
+    labels: Map,
+    annotations: Map,
+    spec: Box<PodSpec>,
+}
+
+impl PodExtras {
+    pub(crate) fn of(settings: Option<&PodSettings>) -> Result<Self, Verdict> {
+        let refuse = |text| Verdict::stalled(Reason::InvalidSpec, format!("spec.pod{text}"));
+        settings
+            .map_or_else(|| Ok(Self::default()), |settings| Self::read(settings).map_err(refuse))
+    }
+
+    fn read(settings: &PodSettings) -> Result<Self, String> {
+        let mut settings = settings.clone();
+        let labels = std::mem::take(&mut settings.labels);
+        let annotations = std::mem::take(&mut settings.annotations);
+        let is_own =
+            |key: &&String| key.starts_with(OWN_PREFIX) || OWN_LABELS.contains(&key.as_str());
+        for (field, map) in [("labels", &labels), ("annotations", &annotations)] {
+            if let Some(key) = map.keys().find(is_own) {
+                return Err(format!(
+                    ".{field} may not set {key}: it is the operator's; take it away"
+                ));
+            }
+        }
+        let unreadable = |error: serde_json::Error| format!(" is not as in a pod: {error}");
+        // The other fields have the names that they have in a pod.
+        let written = serde_json::to_value(&settings).map_err(unreadable)?;
+        let spec: PodSpec = serde_json::from_value(written.clone()).map_err(unreadable)?;
+        match dropped(&written, &serde_json::to_value(&spec).map_err(unreadable)?) {
+            Some(path) => Err(format!("{path} is no field of a pod: correct it or take it away")),
+            None => Ok(Self { labels, annotations, spec: Box::new(spec) }),
+        }
+    }
+
+    /// A text that differs when the settings do; `None` without any.
+    pub(crate) fn fingerprint(&self) -> Option<String> {
+        let all = (&self.labels, &self.annotations, &self.spec);
+        (*self != Self::default()).then(|| serde_json::to_string(&all).unwrap_or_default())
+    }
+
+    pub(crate) fn added_to(&self, mut template: PodTemplateSpec) -> PodTemplateSpec {
+        let metadata = template.metadata.get_or_insert_default();
+        metadata.labels.get_or_insert_default().extend(self.labels.clone());
+        metadata.annotations.get_or_insert_default().extend(self.annotations.clone());
+        let (pod, more) = (template.spec.get_or_insert_default(), PodSpec::clone(&self.spec));
+        if let Some(mut affinity) = more.affinity {
+            let own = pod.affinity.take().and_then(|own| own.pod_anti_affinity);
+            affinity.pod_anti_affinity = affinity.pod_anti_affinity.or(own);
+            pod.affinity = Some(affinity);
+        }
+        if more.topology_spread_constraints.is_some() {
+            pod.topology_spread_constraints = more.topology_spread_constraints;
+        }
+        pod.node_selector = more.node_selector;
+        pod.tolerations = more.tolerations;
+        pod.image_pull_secrets = more.image_pull_secrets;
+        pod.priority_class_name = more.priority_class_name;
+        template
+    }
+}
+
+/// The path of the first field that was written and not read.
+fn dropped(written: &Value, read: &Value) -> Option<String> {
+    match written {
+        Value::Object(fields) => fields.iter().find_map(|(name, value)| match read.get(name) {
+            Some(read) => Some(format!(".{name}{}", dropped(value, read)?)),
+            None => (!value.is_null()).then(|| format!(".{name}")),
+        }),
+        Value::Array(items) => items.iter().enumerate().find_map(|(index, item)| {
+            Some(format!("[{index}]{}", dropped(item, read.get(index)?)?))
+        }),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn extras(settings: Value) -> Result<PodExtras, Verdict> {
+        PodExtras::of(Some(&serde_json::from_value(settings).unwrap()))
+    }
+
+    #[test]
+    fn no_settings_change_nothing() {
+        let none = extras(json!({"labels": {}, "tolerations": []})).unwrap();
+        assert_eq!(none.fingerprint(), None);
+        assert!(extras(json!({"priorityClassName": "high"})).unwrap().fingerprint().is_some());
+    }
+
+    #[test]
+    fn a_mistake_is_refused_with_its_place() {
+        for (settings, expected) in [
+            (json!({"labels": {"vltava.dev/cluster": "x"}}), "spec.pod.labels may not set vltava"),
+            (json!({"labels": {ZONE: "x"}}), "spec.pod.labels may not set topology"),
+            (json!({"annotations": {"vltava.dev/config-hash": "x"}}), "spec.pod.annotations may"),
+            (json!({"tolerations": [{}, {"kye": "a"}]}), "spec.pod.tolerations[1].kye is no field"),
+            (json!({"affinity": {"nodeAffinity": 1}}), "spec.pod is not as in a pod"),
+        ] {
+            let refusal = extras(settings).unwrap_err();
+            assert!(refusal.message().starts_with(expected), "{}", refusal.message());
+        }
+    }
+}
