@@ -244,6 +244,243 @@ spec:
                 maxLength: 512
                 minLength: 1
                 type: string
+              listeners:
+                description: "Further listeners of a protected cluster, beside `scram` and `mtls`: for clients outside Kubernetes, or with tokens."
+                items:
+                  description: >-
+                    A listener. Each has TLS. A change of an address or of the way to log in
+                    restarts the brokers, one at a time.
+                  properties:
+                    advertisedHost:
+                      description: >-
+                        The host under which clients find a broker; `{id}` stands for its id.
+                        `tlsRoute` and `ingress` need it.
+                      maxLength: 253
+                      minLength: 1
+                      type: string
+                    advertisedPort:
+                      description: "The port under which clients find a broker. Default: that of its Service, and 443 for `tlsRoute` and `ingress`. With `portForward` the broker's id is added to it."
+                      format: int32
+                      maximum: 65535
+                      minimum: 1
+                      type: integer
+                    annotations:
+                      additionalProperties:
+                        type: string
+                      description: Annotations of its Services, or of its TLSRoutes or Ingresses.
+                      type: object
+                    authentication:
+                      default: scram
+                      description: "How clients prove who they are: by a User's password (`scram`) or certificate (`tls`), or by a signed token (`oauth`)."
+                      enum:
+                      - scram
+                      - tls
+                      - oauth
+                      type: string
+                    bootstrap:
+                      description: The address that clients begin with. `tlsRoute` and `ingress` need its `host`.
+                      properties:
+                        annotations:
+                          additionalProperties:
+                            type: string
+                          description: Annotations beside those of the listener.
+                          type: object
+                        host:
+                          description: The host that clients connect to.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        nodePort:
+                          description: "The node port of its Service. Default: Kubernetes chooses one."
+                          format: int32
+                          maximum: 65535
+                          minimum: 1
+                          type: integer
+                        port:
+                          description: The port that clients connect to.
+                          format: int32
+                          maximum: 65535
+                          minimum: 1
+                          type: integer
+                      type: object
+                    brokers:
+                      description: What differs for single brokers.
+                      items:
+                        description: The address of one broker on a listener.
+                        properties:
+                          annotations:
+                            additionalProperties:
+                              type: string
+                            description: Annotations beside those of the listener.
+                            type: object
+                          host:
+                            description: The host that the broker advertises.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          id:
+                            description: Id of the broker.
+                            format: int32
+                            minimum: 0
+                            type: integer
+                          nodePort:
+                            description: "The node port of its Service. Default: Kubernetes chooses one."
+                            format: int32
+                            maximum: 65535
+                            minimum: 1
+                            type: integer
+                          port:
+                            description: The port that the broker advertises.
+                            format: int32
+                            maximum: 65535
+                            minimum: 1
+                            type: integer
+                        required:
+                        - id
+                        type: object
+                      maxItems: 1000
+                      type: array
+                      x-kubernetes-list-map-keys:
+                      - id
+                      x-kubernetes-list-type: map
+                    certificateSecret:
+                      description: "A Secret with `tls.crt` and `tls.key` that the brokers present on this listener. Default: a certificate of the cluster's authority."
+                      maxLength: 253
+                      minLength: 1
+                      type: string
+                    from:
+                      description: "Who may connect, as in a NetworkPolicy. Default: everybody."
+                      items:
+                        description: Pods or addresses, as in a NetworkPolicy.
+                        properties:
+                          ipBlock:
+                            description: Addresses, instead of the selectors.
+                            properties:
+                              cidr:
+                                description: The range, such as `10.1.0.0/16`.
+                                maxLength: 64
+                                minLength: 1
+                                type: string
+                            required:
+                            - cidr
+                            type: object
+                          namespaceSelector:
+                            description: "Namespaces. Default: that of the Cluster."
+                            properties:
+                              matchLabels:
+                                additionalProperties:
+                                  type: string
+                                description: Labels that must all be there. Without any, everything is selected.
+                                type: object
+                            type: object
+                          podSelector:
+                            description: "Pods in those namespaces. Default: all."
+                            properties:
+                              matchLabels:
+                                additionalProperties:
+                                  type: string
+                                description: Labels that must all be there. Without any, everything is selected.
+                                type: object
+                            type: object
+                        type: object
+                      maxItems: 64
+                      type: array
+                    gateway:
+                      description: The Gateway of a `tlsRoute` listener.
+                      properties:
+                        name:
+                          description: Name of the Gateway.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        namespace:
+                          description: "Its namespace. Default: that of the Cluster."
+                          maxLength: 63
+                          minLength: 1
+                          type: string
+                        sectionName:
+                          description: "Which of its listeners is meant. Default: each that fits."
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    ingressClassName:
+                      description: The class of the Ingresses of an `ingress` listener.
+                      maxLength: 253
+                      minLength: 1
+                      type: string
+                    name:
+                      description: "Its name, from which those of its Services grow: lower case letters and digits."
+                      maxLength: 11
+                      minLength: 1
+                      pattern: ^[a-z][a-z0-9]*$
+                      type: string
+                    oauth:
+                      description: "Whose tokens are accepted, with `authentication: oauth`."
+                      properties:
+                        audience:
+                          description: A value that the claim `aud` of a token must have.
+                          maxLength: 2048
+                          minLength: 1
+                          type: string
+                        issuer:
+                          description: The claim `iss` that a token must have.
+                          maxLength: 2048
+                          minLength: 1
+                          type: string
+                        jwksUrl:
+                          description: Where the issuer publishes the keys that sign its tokens.
+                          maxLength: 2048
+                          minLength: 1
+                          pattern: ^https?://
+                          type: string
+                        userClaim:
+                          description: "The claim that names the user. Default: `sub`."
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                      required:
+                      - audience
+                      - issuer
+                      - jwksUrl
+                      type: object
+                    port:
+                      description: The port on which the brokers listen, and that of its Services.
+                      format: int32
+                      maximum: 65535
+                      minimum: 1024
+                      type: integer
+                    type:
+                      description: "How clients reach the brokers. `internal`: inside Kubernetes. `nodePort`: at a port of each broker's node. `loadBalancer`: by a load balancer for each broker. `tlsRoute` and `ingress`: by host names, through one Gateway or Ingress controller that passes TLS through. `portForward`: at localhost, by the commands that the status shows."
+                      enum:
+                      - internal
+                      - nodePort
+                      - loadBalancer
+                      - tlsRoute
+                      - ingress
+                      - portForward
+                      type: string
+                  required:
+                  - name
+                  - port
+                  - type
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
+              pod:
+                description: Labels, placement and other settings of the pods.
+                properties:
+                  labels:
+                    additionalProperties:
+                      type: string
+                    description: Labels of the pods, beside the operator's own.
+                    type: object
+                type: object
               rebalance:
                 description: How partitions move between the brokers, whatever they move for.
                 properties:
@@ -258,6 +495,134 @@ spec:
                     minLength: 1
                     pattern: ^[0-9]*[1-9][0-9]*(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
                     type: string
+                type: object
+              security:
+                description: Encryption, authentication and authorization.
+                properties:
+                  authority:
+                    description: "The certificate authority that signs for brokers, workers and Users. Default: the operator makes one. A new value of the Cluster's annotation `vltava.dev/renew-authority` renews it, and one of `vltava.dev/replace-authority` replaces it by one with another key."
+                    properties:
+                      overlapSeconds:
+                        description: "Seconds that applications get to read their Secrets again, in each of the two phases of a replacement. Default: 86400, a day."
+                        format: int32
+                        minimum: 0
+                        type: integer
+                      secretName:
+                        description: >-
+                          A Secret with the authority's `tls.crt` and `tls.key`, such as one of
+                          cert-manager. When it changes, the cluster follows.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    type: object
+                  mode:
+                    description: "Who is let in. `disabled`: everybody, without TLS. `optional`: also Users, with TLS and their ACLs. `required`: only those. Each step restarts the brokers, one at a time. Default: `required` for a new cluster; one that exists stays as it is."
+                    enum:
+                    - disabled
+                    - optional
+                    - required
+                    type: string
+                  networkPolicy:
+                    description: Who may connect to the brokers.
+                    properties:
+                      clientsFrom:
+                        description: "Who may connect to the listeners `scram` and `mtls`, beside the operator's workers. Default: everybody."
+                        items:
+                          description: Pods or addresses, as in a NetworkPolicy.
+                          properties:
+                            ipBlock:
+                              description: Addresses, instead of the selectors.
+                              properties:
+                                cidr:
+                                  description: The range, such as `10.1.0.0/16`.
+                                  maxLength: 64
+                                  minLength: 1
+                                  type: string
+                              required:
+                              - cidr
+                              type: object
+                            namespaceSelector:
+                              description: "Namespaces. Default: that of the Cluster."
+                              properties:
+                                matchLabels:
+                                  additionalProperties:
+                                    type: string
+                                  description: Labels that must all be there. Without any, everything is selected.
+                                  type: object
+                              type: object
+                            podSelector:
+                              description: "Pods in those namespaces. Default: all."
+                              properties:
+                                matchLabels:
+                                  additionalProperties:
+                                    type: string
+                                  description: Labels that must all be there. Without any, everything is selected.
+                                  type: object
+                              type: object
+                          type: object
+                        maxItems: 64
+                        type: array
+                      metricsFrom:
+                        description: "Who may connect to the admin port to read metrics, beside brokers and the operator. Default: everybody. All else on that port needs a login."
+                        items:
+                          description: Pods or addresses, as in a NetworkPolicy.
+                          properties:
+                            ipBlock:
+                              description: Addresses, instead of the selectors.
+                              properties:
+                                cidr:
+                                  description: The range, such as `10.1.0.0/16`.
+                                  maxLength: 64
+                                  minLength: 1
+                                  type: string
+                              required:
+                              - cidr
+                              type: object
+                            namespaceSelector:
+                              description: "Namespaces. Default: that of the Cluster."
+                              properties:
+                                matchLabels:
+                                  additionalProperties:
+                                    type: string
+                                  description: Labels that must all be there. Without any, everything is selected.
+                                  type: object
+                              type: object
+                            podSelector:
+                              description: "Pods in those namespaces. Default: all."
+                              properties:
+                                matchLabels:
+                                  additionalProperties:
+                                    type: string
+                                  description: Labels that must all be there. Without any, everything is selected.
+                                  type: object
+                              type: object
+                          type: object
+                        maxItems: 64
+                        type: array
+                    type: object
+                  superUsers:
+                    description: >-
+                      Principals that may do everything, such as `User:admin`. A change restarts the
+                      brokers.
+                    items:
+                      maxLength: 512
+                      minLength: 6
+                      pattern: ^User:[^;]+$
+                      type: string
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: set
+                  userNamespaces:
+                    description: >-
+                      Other namespaces whose Users may name this Cluster. Whoever can create a User
+                      there can give it any right.
+                    items:
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                    maxItems: 256
+                    type: array
+                    x-kubernetes-list-type: set
                 type: object
             type: object
           status:
@@ -411,6 +776,83 @@ spec:
                     description: When the moves began.
                     format: date-time
                     type: string
+                type: object
+              security:
+                description: How clients are let in. A cluster that is open to everybody has none.
+                properties:
+                  authority:
+                    description: The certificate authority.
+                    properties:
+                      brokersNotAfter:
+                        description: When the brokers' certificate ends.
+                        type: string
+                      configMap:
+                        description: The ConfigMap whose `ca.crt` clients trust.
+                        type: string
+                      name:
+                        description: The common name of the authority that signs.
+                        type: string
+                      notAfter:
+                        description: When its certificate ends.
+                        type: string
+                      phase:
+                        description: "`Stable`; or, during a replacement, `Trusting` while everybody learns to trust the new authority, and `Issuing` while it signs all certificates anew."
+                        type: string
+                      waitingFor:
+                        description: What a replacement waits for.
+                        type: string
+                    required:
+                    - brokersNotAfter
+                    - configMap
+                    - name
+                    - notAfter
+                    - phase
+                    type: object
+                  listeners:
+                    description: The listeners that all brokers serve.
+                    items:
+                      description: A listener that clients can use.
+                      properties:
+                        authentication:
+                          description: How clients prove who they are.
+                          enum:
+                          - scram
+                          - tls
+                          - oauth
+                          type: string
+                        bootstrap:
+                          description: The value of `bootstrap.servers`.
+                          type: string
+                        commands:
+                          description: The commands that must run for a `portForward` listener.
+                          items:
+                            type: string
+                          type: array
+                        name:
+                          description: >-
+                            Its name. Every protected cluster has `scram` and `mtls`, for clients inside
+                            Kubernetes.
+                          type: string
+                      required:
+                      - authentication
+                      - bootstrap
+                      - name
+                      type: object
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
+                  mode:
+                    description: >-
+                      The mode that all brokers have reached. On the way to `disabled` it says so
+                      first, so that clients and workers change over.
+                    enum:
+                    - disabled
+                    - optional
+                    - required
+                    type: string
+                required:
+                - mode
                 type: object
               selector:
                 description: Label selector of the brokers' pods.

@@ -62,6 +62,36 @@ spec:
           spec:
             description: What the worker group should be.
             properties:
+              access:
+                description: "Rights on a protected cluster, beside those that the operator finds in the Connectors: for connectors that are made over REST."
+                properties:
+                  groups:
+                    description: >-
+                      Consumer groups that they may use and delete. That of a sink connector is
+                      `connect-` and its name.
+                    items:
+                      maxLength: 249
+                      minLength: 1
+                      type: string
+                    maxItems: 256
+                    type: array
+                  reads:
+                    description: Topics that they may read.
+                    items:
+                      maxLength: 249
+                      pattern: ^([a-zA-Z0-9._-]+\*?|\*)$
+                      type: string
+                    maxItems: 256
+                    type: array
+                  writes:
+                    description: Topics that they may write and create.
+                    items:
+                      maxLength: 249
+                      pattern: ^([a-zA-Z0-9._-]+\*?|\*)$
+                      type: string
+                    maxItems: 256
+                    type: array
+                type: object
               clusterRef:
                 description: Cluster that the workers use.
                 properties:
@@ -123,6 +153,15 @@ spec:
                 maxLength: 512
                 minLength: 1
                 type: string
+              pod:
+                description: Labels, placement and other settings of the pods.
+                properties:
+                  labels:
+                    additionalProperties:
+                      type: string
+                    description: Labels of the pods, beside the operator's own.
+                    type: object
+                type: object
               replicas:
                 default: 1
                 description: >-

@@ -59,6 +59,36 @@ spec:
           spec:
             description: What the application should be.
             properties:
+              access:
+                description: "Rights on a protected cluster, beside those that sources, tables and pipelines need: for a topology that is built into `image`."
+                properties:
+                  groups:
+                    description: >-
+                      Consumer groups that they may use and delete. That of a sink connector is
+                      `connect-` and its name.
+                    items:
+                      maxLength: 249
+                      minLength: 1
+                      type: string
+                    maxItems: 256
+                    type: array
+                  reads:
+                    description: Topics that they may read.
+                    items:
+                      maxLength: 249
+                      pattern: ^([a-zA-Z0-9._-]+\*?|\*)$
+                      type: string
+                    maxItems: 256
+                    type: array
+                  writes:
+                    description: Topics that they may write and create.
+                    items:
+                      maxLength: 249
+                      pattern: ^([a-zA-Z0-9._-]+\*?|\*)$
+                      type: string
+                    maxItems: 256
+                    type: array
+                type: object
               applicationId:
                 description: "Kafka Streams' `application.id`: the group of the workers and the prefix of internal topics. Default: the object's name."
                 maxLength: 200

@@ -38,7 +38,7 @@ fn every_row_arrives_while_each_process_is_killed_and_the_table_changes() -> Res
 
         let url = format!("8081{VERSIONS_PATH}");
         let get = || namespace.request(&namespace.pod("registry")?.name, "GET", &url, "");
-        let consume = format!("kubectl exec demo-connect-0 -- /vltava {CONSUME}");
+        let consume = format!("kubectl exec demo-0-0 -- /vltava {CONSUME}");
         databases.check_result(
             35_001,
             || Ok(serde_json::from_str(&wait::until(&url, DEADLINE, get)?)?),

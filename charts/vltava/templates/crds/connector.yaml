@@ -65,6 +65,38 @@ spec:
           spec:
             description: What the connector should be.
             properties:
+              access:
+                description: >-
+                  Rights on a protected cluster, beside those that the operator finds in
+                  `config`. All connectors of a Connect share their rights.
+                properties:
+                  groups:
+                    description: >-
+                      Consumer groups that they may use and delete. That of a sink connector is
+                      `connect-` and its name.
+                    items:
+                      maxLength: 249
+                      minLength: 1
+                      type: string
+                    maxItems: 256
+                    type: array
+                  reads:
+                    description: Topics that they may read.
+                    items:
+                      maxLength: 249
+                      pattern: ^([a-zA-Z0-9._-]+\*?|\*)$
+                      type: string
+                    maxItems: 256
+                    type: array
+                  writes:
+                    description: Topics that they may write and create.
+                    items:
+                      maxLength: 249
+                      pattern: ^([a-zA-Z0-9._-]+\*?|\*)$
+                      type: string
+                    maxItems: 256
+                    type: array
+                type: object
               class:
                 description: >-
                   Class of the connector, by Kafka's name

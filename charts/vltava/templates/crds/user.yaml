@@ -49,13 +49,15 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: "A user of a Cluster: how it proves who it is, what it may do, and how much. The operator does not act upon users yet."
+        description: "A user of a Cluster: how it proves who it is, what it may do, and how much. A Secret of the same name has all that a client needs. Deleting it revokes its password, rights and quotas."
         properties:
           spec:
             description: What the user should be.
             properties:
               acls:
-                description: What the user may do. Nothing, if empty and the cluster has an authorizer.
+                description: >-
+                  Further rights, as Kafka's ACLs. Those that the spec does not give are taken
+                  away.
                 items:
                   description: One rule of access.
                   properties:
@@ -121,13 +123,19 @@ spec:
                   - operations
                   - resource
                   type: object
-                maxItems: 256
+                maxItems: 4096
                 type: array
               authentication:
                 description: How the user proves who it is.
                 properties:
+                  passwordSecret:
+                    description: "Name of another Secret, whose key `password` has the password. Default: the operator makes one up."
+                    maxLength: 253
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                    type: string
                   type:
-                    description: "`scram-sha-512` and `scram-sha-256` use a password in a Secret named after the user; `tls` uses a client certificate."
+                    description: "`scram-sha-512` and `scram-sha-256` use a password, `tls` a client certificate."
                     enum:
                     - scram-sha-512
                     - scram-sha-256
@@ -140,13 +148,31 @@ spec:
                 description: Cluster that knows the user.
                 properties:
                   name:
-                    description: Name of the object, in the same namespace.
+                    description: Name of the Cluster.
                     maxLength: 253
                     minLength: 1
+                    type: string
+                  namespace:
+                    description: "Its namespace. Default: the User's. A Cluster in another one must have the User's in `security.userNamespaces`."
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9-]+$
                     type: string
                 required:
                 - name
                 type: object
+              group:
+                description: >-
+                  Consumer group that the user may join and commit offsets for, named as in
+                  `reads`.
+                maxLength: 249
+                minLength: 1
+                type: string
+              listener:
+                description: "Listener whose address the Secret has. Default: `scram` or `mtls`, for clients inside Kubernetes."
+                maxLength: 63
+                minLength: 1
+                type: string
               quotas:
                 description: "How much the user may use. Default: no limit."
                 properties:
@@ -171,6 +197,45 @@ spec:
                     minimum: 1
                     type: integer
                 type: object
+              reads:
+                description: >-
+                  Topics that the user may read. A `*` at the end stands for all names that begin
+                  so.
+                items:
+                  maxLength: 249
+                  pattern: ^([a-zA-Z0-9._-]+\*?|\*)$
+                  type: string
+                maxItems: 256
+                type: array
+              rotation:
+                description: When the user gets a new password, and how long the old one works then.
+                properties:
+                  maxAgeDays:
+                    description: "Age at which a password or certificate that the operator has made is replaced. Default: a password stays."
+                    format: int32
+                    maximum: 3650
+                    minimum: 1
+                    type: integer
+                  overlapSeconds:
+                    description: "How long the previous password works after the Secret has the new one. Default: a day."
+                    format: int32
+                    maximum: 31536000
+                    minimum: 0
+                    type: integer
+                type: object
+              transactionalId:
+                description: The `transactional.id` that the user's producers may have, named as in `reads`.
+                maxLength: 249
+                minLength: 1
+                type: string
+              writes:
+                description: Topics that the user may write, named as in `reads`.
+                items:
+                  maxLength: 249
+                  pattern: ^([a-zA-Z0-9._-]+\*?|\*)$
+                  type: string
+                maxItems: 256
+                type: array
             required:
             - authentication
             - clusterRef
@@ -181,10 +246,21 @@ spec:
               - type: Ready
                 status: Unknown
                 reason: NotReconciled
-                message: Users are stored but not yet acted upon
+                message: Waiting for the operator
                 lastTransitionTime: "1970-01-01T00:00:00Z"
             description: What the object is, as the operator last saw it.
             properties:
+              binding:
+                description: The Secret that has all that a client needs.
+                properties:
+                  name:
+                    description: Name of the object, in the same namespace.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                required:
+                - name
+                type: object
               conditions:
                 description: "`Ready`, `Reconciling` and `Stalled`."
                 items:
@@ -221,14 +297,30 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              issuedAt:
+                description: When the Secret got its password or certificate.
+                type: string
               observedGeneration:
                 description: The `metadata.generation` that this status speaks of.
                 format: int64
                 type: integer
+              previousValidUntil:
+                description: Until when the previous password works too.
+                type: string
+              principal:
+                description: The user as ACLs and the audit log name it.
+                type: string
             type: object
         required:
         - spec
         type: object
+        x-kubernetes-validations:
+        - fieldPath: .spec.clusterRef
+          message: "clusterRef cannot be changed once the cluster knows the user: create another User instead"
+          rule: "!has(oldSelf.status) || !has(oldSelf.status.principal) || (self.spec.clusterRef.name == oldSelf.spec.clusterRef.name)"
+        - fieldPath: .spec.clusterRef
+          message: "clusterRef cannot be changed once the cluster knows the user: create another User instead"
+          rule: "!has(oldSelf.status) || !has(oldSelf.status.principal) || (has(self.spec.clusterRef.__namespace__) ? has(oldSelf.spec.clusterRef.__namespace__) && self.spec.clusterRef.__namespace__ == oldSelf.spec.clusterRef.__namespace__ : !has(oldSelf.spec.clusterRef.__namespace__))"
     served: true
     storage: true
     subresources:

@@ -5,7 +5,7 @@
 use crds::cluster::listener::Listener;
 use crds::cluster::security::SecurityMode;
 use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::{EnvVar, SecretVolumeSource, Volume};
+use k8s_openapi::api::core::v1::{SecretVolumeSource, Volume};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
 use super::addresses::{Address, NODE_HOST};

@@ -3,6 +3,10 @@
 #   $group       a group that has committed an offset     $fresh  a group that does not exist
 #   $tx          a transactional id that has a producer   $unknown  an id of no topic
 # A request has the fields of all versions; each version takes those that it has.
+# First, so that every broker knows the token by the time that it is described.
+- api: CreateDelegationToken
+  rights: ["CreateTokens User User:owner"]
+  request: {ownerPrincipalType: User, ownerPrincipalName: owner, maxLifetimeMs: -1}
 - api: Produce
   rights: [Write Topic $topic]
   request: {acks: 1, timeoutMs: 9000, topicData: [{name: $topic, topicId: $id, partitionData: [{index: 0, records: plain}]}]}
@@ -259,9 +263,6 @@
 - api: AlterUserScramCredentials
   rights: [Alter Cluster]
   request: {upsertions: [{name: y, mechanism: 1, iterations: 4096, salt: salt, saltedPassword: 0123456789abcdef0123456789abcdef}]}
-- api: CreateDelegationToken
-  rights: ["CreateTokens User User:owner"]
-  request: {ownerPrincipalType: User, ownerPrincipalName: owner, maxLifetimeMs: -1}
 - api: DescribeDelegationToken
   rights: ["DescribeTokens User User:owner"]
   request: {owners: [{principalType: User, principalName: owner}]}
