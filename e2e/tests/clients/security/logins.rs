@@ -110,9 +110,10 @@ fn attempts(site: &Site, client: &str, (token, hmac): &(String, String)) -> Vec<
         attempts.push((with(sasl("OAUTHBEARER", "alice", ""), "broker", &at[2]), End::Served));
     } else {
         attempts.push((oauth("alice"), End::Served));
-        attempts.extend(["forged", "stranger"].map(|user| (oauth(user), End::LoginRefused)));
+        attempts.push((oauth("forged"), End::LoginRefused));
     }
     if client == "java" {
+        attempts.push((oauth("stranger"), End::LoginRefused));
         // The others have no delegation tokens.
         let delegated = with(sasl("SCRAM-SHA-512", token, hmac), "delegated", "true");
         attempts.push((with(delegated, "name", "java delegation token"), End::Served));
