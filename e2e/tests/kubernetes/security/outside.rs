@@ -79,6 +79,8 @@ impl<'a> Outside<'a> {
 
     /// Gives the Services of type LoadBalancer addresses while `edit` makes them.
     pub(super) fn while_balancing(&self, edit: impl FnOnce() -> Result<()> + Send) -> Result<()> {
+        let pod = |id| self.namespace.object(&format!("pod/{NAME}-{id}-0"));
+        let pods = [pod(0)?, pod(1)?, pod(2)?];
         std::thread::scope(|scope| {
             let editing = scope.spawn(edit);
             let balancers = wait::until("four load balancers", DEADLINE, || {
@@ -88,7 +90,11 @@ impl<'a> Outside<'a> {
                 Ok(services)
             })?;
             for (service, last) in balancers.iter().zip(FIRST_ADDRESS + 1..) {
-                let ingress = json!([{"ip": node::add_address(&self.node, last)?}]);
+                // The Services keep clients' addresses, so only a node with one of their pods takes traffic.
+                let id =
+                    service["spec"]["selector"]["vltava.dev/broker-id"].as_str().unwrap_or("0");
+                let node = text(&pods[id.parse::<usize>()?]["spec"]["nodeName"]);
+                let ingress = json!([{"ip": node::add_address(node, last)?}]);
                 let status = json!({"status": {"loadBalancer": {"ingress": ingress}}}).to_string();
                 let name = text(&service["metadata"]["name"]);
                 self.namespace.kubectl(
