@@ -1,5 +1,6 @@
 //! A worker: one process that runs connectors, with its REST API.
 
+use std::fmt;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -21,8 +22,8 @@ use crate::plugins::Plugins;
 use crate::rest::{self, Ports};
 use crate::runtime::overrides::{policy, security};
 
-/// How a worker is started.
-#[derive(Clone, Debug)]
+/// How a worker is started. `Debug` shows the keys of its properties, and not their values.
+#[derive(Clone)]
 pub struct WorkerConfig {
     /// Kafka's addresses: `host:port,host:port`.
     pub bootstrap: String,
@@ -48,6 +49,18 @@ pub struct WorkerConfig {
     pub properties: Config,
     /// Everything that can be run here.
     pub plugins: Plugins,
+}
+
+impl fmt::Debug for WorkerConfig {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("WorkerConfig")
+            .field("bootstrap", &self.bootstrap)
+            .field("rest_listen", &self.rest_listen)
+            .field("group_id", &self.group_id)
+            .field("files_dir", &self.files_dir)
+            .field("properties", &self.properties.keys())
+            .finish_non_exhaustive()
+    }
 }
 
 impl WorkerConfig {
@@ -161,7 +174,7 @@ impl Worker {
         let (stop, may_run) = (CancellationToken::new(), CancellationToken::new());
         ports.serve_admin(&herder, &stop).await;
         let life = Life {
-            names: Names::new(&config, settings.group(), rest_addr).with_tls(ports.has_tls()),
+            names: Names::new(&config, settings.group(), rest_addr).with_tls(ports.requires_tls()),
             to_peers,
             config,
             settings,

@@ -78,7 +78,8 @@ impl Registry {
         let failed = |source| StartError::Listen { address: config.listen, source };
         let listener = TcpListener::bind(config.listen).await.map_err(failed)?;
         let addr = listener.local_addr().map_err(failed)?;
-        let url = advertised_url(config.advertised_url.as_deref(), addr, access.is_some())?;
+        let requires_tls = access.as_ref().is_some_and(|of_topic| of_topic.access.requires_tls());
+        let url = advertised_url(config.advertised_url.as_deref(), addr, requires_tls)?;
         let guard = Guard::new(addr, url.as_deref());
 
         let stop = CancellationToken::new();
@@ -129,9 +130,9 @@ impl RegistryHandle {
 fn advertised_url(
     given: Option<&str>,
     addr: SocketAddr,
-    has_tls: bool,
+    requires_tls: bool,
 ) -> Result<Option<String>, StartError> {
-    let scheme = if has_tls { "https" } else { "http" };
+    let scheme = if requires_tls { "https" } else { "http" };
     let Some(given) = given else {
         return Ok((!addr.ip().is_unspecified()).then(|| format!("{scheme}://{addr}")));
     };

@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use clap::Args;
 use reqwest::header::CONTENT_TYPE;
-use reqwest::{Method, Url};
+use reqwest::{Method, Url, redirect};
 
 use crate::properties;
 
@@ -41,7 +41,11 @@ pub(crate) struct HttpArgs {
 pub(crate) async fn run(args: HttpArgs) -> anyhow::Result<ExitCode> {
     let keys = args.command_config.as_deref().map(properties::read).transpose()?;
     let client = transport::http::client(&keys.unwrap_or_default())?;
-    let client = client.timeout(Duration::from_secs(args.max_time)).build()?;
+    // A redirect would show the certificate to a server that the user has not named.
+    let client = client
+        .redirect(redirect::Policy::none())
+        .timeout(Duration::from_secs(args.max_time))
+        .build()?;
     let mut request = client.request(args.request, args.url);
     if let Some(mut body) = args.data {
         if body == "-" {

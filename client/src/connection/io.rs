@@ -9,7 +9,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::sync::mpsc;
 use transport::{ConnectError, Stream};
 
-use super::{Session, Shared, refusal};
+use super::{Session, Shared, hold, refusal};
 
 /// Bytes that a read asks for when no frame's length is known.
 const READ_BYTES: usize = 64 * 1024;
@@ -47,8 +47,15 @@ async fn write_requests(
 ) -> Result<(), ConnectError> {
     let mut gathered = BytesMut::new();
     while let Some(request) = requests.recv().await {
-        shared.throttle.wait().await;
-        session.renew_if_due(&mut socket, shared).await?;
+        // A login takes time, in which a pause can begin and a lease can end.
+        loop {
+            if !hold::until_writable(shared).await {
+                return Ok(());
+            }
+            if !session.renew_if_due(&mut socket, shared).await? {
+                break;
+            }
+        }
         let mut next = Some(request);
         let mut bytes = 0;
         while let Some(request) = next {

@@ -5,6 +5,7 @@
 //! every waiting caller gets the reason; whoever uses connections makes a new one.
 
 mod call;
+mod hold;
 mod io;
 mod refusal;
 mod session;
@@ -12,8 +13,8 @@ mod throttle;
 mod versions;
 
 use std::collections::HashMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -23,6 +24,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use transport::{ClientSecurity, Secured, socket};
 
+use crate::Lease;
 pub use call::CallError;
 use session::Session;
 use throttle::Throttle;
@@ -60,6 +62,8 @@ struct Shared {
     correlation: AtomicI32,
     waiting: Mutex<Waiting>,
     throttle: Throttle,
+    /// Without one, requests may always be written.
+    lease: OnceLock<Lease>,
     closed: CancellationToken,
 }
 
@@ -144,6 +148,7 @@ impl Connection {
             correlation: AtomicI32::new(0),
             waiting: Mutex::new(Waiting { answers: HashMap::new(), closed_because: None }),
             throttle: Throttle::default(),
+            lease: OnceLock::new(),
             closed: closed.clone(),
         });
         let (queue, requests) = mpsc::channel(WRITE_QUEUE_REQUESTS);
@@ -177,6 +182,11 @@ impl Connection {
     /// connected to; 0 when the cluster does not have it.
     pub fn feature_level(&self, name: &str) -> i16 {
         self.versions.feature_level(name)
+    }
+
+    /// From now on, queued requests are written only while `lease` allows it. When it has ended, they fail and the connection closes.
+    pub(crate) fn write_under(&self, lease: &Lease) {
+        self.shared.lease.get_or_init(|| lease.clone());
     }
 
     fn next_correlation(&self) -> i32 {

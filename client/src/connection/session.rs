@@ -25,16 +25,18 @@ impl Session {
         Self { security, renew_at }
     }
 
+    /// Returns whether it has logged in again.
     pub(super) async fn renew_if_due(
         &mut self,
         socket: &mut WriteHalf<Stream>,
         shared: &Shared,
-    ) -> Result<(), ConnectError> {
-        if self.renew_at.is_some_and(|at| at <= Instant::now()) {
+    ) -> Result<bool, ConnectError> {
+        let is_due = self.renew_at.is_some_and(|at| at <= Instant::now());
+        if is_due {
             let lifetime = self.security.log_in_again(&mut Beside { socket, shared }).await?;
             *self = Self::new(self.security.clone(), lifetime);
         }
-        Ok(())
+        Ok(is_due)
     }
 }
 

@@ -23,6 +23,10 @@ impl Throttle {
         }
     }
 
+    pub(super) fn is_paused(&self) -> bool {
+        self.end_after(Duration::ZERO).is_some()
+    }
+
     /// Waits until requests may be sent.
     pub(super) async fn wait(&self) {
         while let Some(end) = self.end_after(Duration::ZERO) {

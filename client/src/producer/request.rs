@@ -88,11 +88,15 @@ pub(super) async fn send(
 }
 
 async fn exchange(
-    Shared { client, config, .. }: &Shared,
+    Shared { client, config, lease, .. }: &Shared,
     connection: &Connection,
     request: &ProduceRequest,
     max_version: i16,
 ) -> Result<Option<ProduceResponse>, ClientError> {
+    // The connection is this producer's own, and may hold the request back for minutes.
+    if let Some(lease) = lease {
+        connection.write_under(lease);
+    }
     if config.acks == Acks::None {
         connection.send_only(request, max_version).await?;
         return Ok(None);

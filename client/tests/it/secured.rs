@@ -6,7 +6,7 @@ use broker_testing::certificates::{Properties, with};
 use broker_testing::protected::ProtectedBroker;
 use client::{
     Client, ClientConfig, ClientSecurity, Connection, ConnectionConfig, Consumer, ConsumerConfig,
-    NewTopic, Producer, ProducerConfig, ProducerRecord,
+    NewTopic, ProduceError, Producer, ProducerConfig, ProducerRecord,
 };
 use protocol::messages::MetadataRequest;
 use security::Principal;
@@ -123,6 +123,28 @@ async fn rights_on_topic_and_group_are_enough_and_a_missing_one_is_named() {
         outside.contains("foreign") && outside.contains("GROUP_AUTHORIZATION_FAILED"),
         "{outside}"
     );
+}
+
+#[tokio::test]
+async fn what_waits_for_a_brokers_pause_is_not_written_when_its_lease_has_ended() {
+    let cluster = start(&[]).await;
+    let quota = [("producer_byte_rate".to_owned(), Some(1000.0))].into();
+    admin(&cluster).set_user_quotas("ann", &quota).await.unwrap();
+    let ann = login(&cluster, "SCRAM-SHA-512", "ann", "first");
+    let consumer = member(&ann, "g");
+    let producer = Producer::leased(&ann, ProducerConfig::default(), consumer.lease());
+    let outcomes = async {
+        let large = ProducerRecord::new("t", "x".repeat(300_000));
+        let first = producer.send(large).await.unwrap();
+        poll_until(&consumer, 1).await;
+        first.await.unwrap();
+        let held = producer.send(ProducerRecord::new("t", "stale")).await.unwrap();
+        sleep(Duration::from_millis(200)).await;
+        consumer.close().await;
+        held.await
+    };
+    let held = timeout(PATIENCE, outcomes).await.unwrap();
+    assert!(matches!(held, Err(ProduceError::Closed)), "{held:?}");
 }
 
 #[tokio::test]

@@ -87,7 +87,7 @@ fn rest_def() -> ConfigDef {
     ConfigDef::new()
         .define(ConfigKey::optional(http_login::AUTHENTICATION, ConfigType::String).doc(
             Importance::High,
-            "With cluster, the REST API has TLS, takes the cluster's logins, and follows its ACLs. Without this key or with none, it is open.",
+            "With cluster, the REST API has TLS, takes the cluster's logins, and follows its ACLs. With optional, requests without TLS may also do everything. Without this key or with none, it is open.",
         ))
         .define(ConfigKey::with_default(FILES_OUTSIDE, ConfigType::Boolean, "false").doc(
             Importance::Medium,

@@ -1,4 +1,4 @@
-//! Which right on the worker's group each request needs, with `rest.authentication=cluster`.
+//! Which right on the worker's group each request needs, when the API has logins.
 
 use std::sync::Arc;
 
@@ -41,10 +41,10 @@ async fn admit(State(access): State<Arc<GroupAccess>>, request: Request, next: N
     }
 }
 
-/// `None` for probes and metrics. What is not listed needs Read, with which a user could join the group as a worker.
+/// `None` for probes and metrics. Read on the group gives no more than Describe, since consumers often have it on all groups.
 fn needed(method: &Method, uri: &Uri) -> Option<Operation> {
     if !matches!(*method, Method::GET | Method::HEAD) {
-        return Some(Operation::Read);
+        return Some(Operation::AlterConfigs);
     }
     let segments: Vec<&str> = uri.path().split('/').skip(1).collect();
     Some(match segments.as_slice() {
@@ -59,7 +59,7 @@ fn needed(method: &Method, uri: &Uri) -> Option<Operation> {
         | ["connector-plugins", _, "config"]
         | ["admin", "loggers"]
         | ["admin", "loggers", _] => Operation::Describe,
-        _ => Operation::Read,
+        _ => Operation::DescribeConfigs,
     })
 }
 
@@ -68,19 +68,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn configurations_and_changes_need_read() {
-        let (look, change) = (Some(Operation::Describe), Some(Operation::Read));
+    fn configurations_and_changes_need_rights_of_their_own() {
+        let (look, change) = (Some(Operation::Describe), Some(Operation::AlterConfigs));
+        let read = Some(Operation::DescribeConfigs);
         for (request, expected) in [
             ("GET /health", None),
             ("GET /", look),
             ("GET /connectors?expand=status", look),
             ("GET /connectors/a/tasks/0/status", look),
-            ("GET /connectors?expand=status&expand=info", change),
-            ("GET /connectors/status", change),
-            ("GET /connectors/health", change),
-            ("GET /connectors/a/config", change),
-            ("GET /connectors/a/tasks", change),
-            ("GET /connectors/a/offsets", change),
+            ("GET /connectors?expand=status&expand=info", read),
+            ("GET /connectors/status", read),
+            ("GET /connectors/health", read),
+            ("GET /connectors/a/config", read),
+            ("GET /connectors/a/tasks", read),
+            ("GET /connectors/a/offsets", read),
             ("PUT /admin/loggers/root", change),
             ("PUT /connector-plugins/a/config/validate", change),
             ("POST /health", change),

@@ -61,7 +61,7 @@ async fn answer(State(guard): State<Arc<Guard>>, request: Request, next: Next) -
         origin.filter(|origin| origin.to_str().is_ok_and(|origin| guard.requests.allows(origin)));
     let mut response = if method == Method::OPTIONS && origin.is_some() {
         let methods = [(header::ACCESS_CONTROL_ALLOW_METHODS, guard.methods.as_str())];
-        let headers = [(header::ACCESS_CONTROL_ALLOW_HEADERS, "content-type")];
+        let headers = [(header::ACCESS_CONTROL_ALLOW_HEADERS, "content-type,authorization")];
         (StatusCode::NO_CONTENT, methods, headers).into_response()
     } else if let Err(refused) = guard.requests.check(&method, headers) {
         forbidden(&refused).into_response()

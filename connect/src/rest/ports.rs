@@ -41,8 +41,8 @@ impl Ports {
         })
     }
 
-    pub(crate) fn has_tls(&self) -> bool {
-        self.access.is_some()
+    pub(crate) fn requires_tls(&self) -> bool {
+        self.access.as_ref().is_some_and(|of_group| of_group.access.requires_tls())
     }
 
     /// Serves `api` on `listener`, whose address is `address`, until `stop`.
@@ -66,7 +66,7 @@ impl Ports {
     /// connectors do not need it.
     pub(crate) async fn serve_admin(&self, herder: &Herder, stop: &CancellationToken) {
         for url in self.settings.admin_listeners.iter().flatten() {
-            let address = match url.strip_prefix("https://").filter(|_| self.has_tls()) {
+            let address = match url.strip_prefix("https://").filter(|_| self.access.is_some()) {
                 Some(address) => address,
                 None => url.strip_prefix("http://").unwrap_or(url),
             };

@@ -6,6 +6,7 @@
 
 mod keys;
 pub(crate) mod policy;
+mod refused;
 pub(crate) mod security;
 
 use std::time::Duration;

@@ -39,11 +39,15 @@ async fn send(keys: &Properties, request: String) -> (u16, Value) {
 
 #[tokio::test]
 async fn rights_on_the_group_decide_and_changes_reach_a_leader_of_either_kind() {
+    tokio::time::timeout(3 * PATIENCE, Box::pin(ask_workers_of_both_kinds())).await.unwrap();
+}
+
+async fn ask_workers_of_both_kinds() {
     let (cluster, files) = (ProtectedBroker::start(&[]).await, TempDir::new().unwrap());
     let security = ClientSecurity::from_properties(&cluster.client_keys("admin")).unwrap();
     let client = Client::with_security(ClientConfig::new(&cluster.broker.bootstrap()), security);
     let rights =
-        [("viewer", Operation::Describe), ("editor", Operation::Read)].map(|(user, to)| {
+        [("viewer", Operation::Read), ("editor", Operation::AlterConfigs)].map(|(user, to)| {
             Acl::allow(&Principal::user(user), to, ResourceType::Group, "connect-cluster")
         });
     client.admin().create_acls(&rights).await.unwrap();

@@ -4,10 +4,14 @@ use broker_testing::protected::ProtectedBroker;
 use connect::WorkerConfig;
 use serde_json::json;
 
-use crate::support::{Platform, append};
+use crate::support::{PATIENCE, Platform, append};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tasks_have_the_workers_login_or_their_connectors() {
+    tokio::time::timeout(2 * PATIENCE, Box::pin(run_connectors())).await.unwrap();
+}
+
+async fn run_connectors() {
     let cluster = ProtectedBroker::start(&[("super.users", "User:broker;User:pat")]).await;
     let mut platform = Platform::without_worker().await;
     let mut config =

@@ -1,6 +1,7 @@
 //! Passwords and tokens are verified by logging in to a broker with them.
 
 use std::io;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use base64::Engine as _;
@@ -21,12 +22,18 @@ const LOGIN_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Debug)]
 pub(crate) struct Brokers {
-    pub(crate) settings: Settings,
+    settings: Settings,
     /// That of this process, for its TLS.
-    pub(crate) security: ClientSecurity,
+    security: ClientSecurity,
+    /// The index of the server that answered last. It is asked first.
+    answered: AtomicUsize,
 }
 
 impl Brokers {
+    pub(crate) fn new(settings: Settings, security: ClientSecurity) -> Brokers {
+        Brokers { settings, security, answered: AtomicUsize::new(0) }
+    }
+
     /// The principal of credentials that a broker accepts, and how long they are valid.
     pub(crate) async fn verify(
         &self,
@@ -55,12 +62,18 @@ impl Brokers {
 
     /// What the first broker that answers makes of a login.
     async fn accept(&self, login: &ClientSecurity) -> Result<bool, Denied> {
-        for server in &self.settings.servers {
-            match log_in(login, server).await {
-                Ok(()) => return Ok(true),
-                Err(ConnectError::Login { code, .. }) if is_refusal(code) => return Ok(false),
-                Err(error) => tracing::warn!(server, %error, "failed to verify a login there"),
-            }
+        let (servers, first) = (&self.settings.servers, self.answered.load(Ordering::Relaxed));
+        for (index, server) in servers.iter().enumerate().cycle().skip(first).take(servers.len()) {
+            let is_accepted = match log_in(login, server).await {
+                Ok(()) => true,
+                Err(ConnectError::Login { code, .. }) if is_refusal(code) => false,
+                Err(error) => {
+                    tracing::warn!(server, %error, "failed to verify a login there");
+                    continue;
+                }
+            };
+            self.answered.store(index, Ordering::Relaxed);
+            return Ok(is_accepted);
         }
         let why = "no broker of rest.sasl.bootstrap.servers verifies logins now";
         Err(Denied::Unavailable(why.to_owned()))

@@ -18,7 +18,7 @@ mod tests;
 use axum::Router;
 use axum::http::request::Parts;
 use client::{Client, ClientConfig, ClientSecurity};
-use http_server::login::Logins;
+use http_server::login::{Logins, is_plain};
 use http_server::{Https, Limits};
 use reqwest::ClientBuilder;
 use security::Principal;
@@ -31,13 +31,14 @@ use brokers::Brokers;
 pub use http_server::login::{Denied, User};
 use rights::{Rights, Rules};
 pub use security::acl::{Operation, ResourceType};
-use settings::Settings;
-pub use settings::{AUTHENTICATION, is_key, is_on};
+pub use settings::{AUTHENTICATION, is_key};
+use settings::{Mode, Settings};
 pub use transport::SettingsError;
 
 /// Who may use an API.
 #[derive(Debug)]
 pub struct Access {
+    mode: Mode,
     https: Https,
     logins: Logins,
     brokers: Brokers,
@@ -51,7 +52,8 @@ impl Access {
     /// # Errors
     /// When a key is wrong, or there is no certificate for the port.
     pub fn new(properties: &Properties, bootstrap: &str) -> Result<Option<Access>, SettingsError> {
-        if !is_on(properties)? {
+        let mode = settings::mode(properties)?;
+        if mode == Mode::None {
             return Ok(None);
         }
         let settings = Settings::new(properties, bootstrap)?;
@@ -62,12 +64,23 @@ impl Access {
         let mut super_users = settings.super_users.clone();
         super_users.extend(transport::tls::own_principal(&tls)?);
         Ok(Some(Access {
+            mode,
             https,
             logins: Logins::default(),
-            brokers: Brokers { settings, security: security.clone() },
+            brokers: Brokers::new(settings, security.clone()),
             rights: Rights::new(Client::with_security(config, security)),
             super_users,
         }))
+    }
+
+    /// False with `rest.authentication=optional`: the API then advertises `http://`.
+    pub fn requires_tls(&self) -> bool {
+        self.mode == Mode::Cluster
+    }
+
+    /// Whether a request may do everything without a login: it has no TLS, and TLS is optional.
+    pub fn exempts(&self, request: &Parts) -> bool {
+        !self.requires_tls() && is_plain(request)
     }
 
     /// Who sent a request.
@@ -79,13 +92,16 @@ impl Access {
     }
 
     /// # Errors
-    /// As [`Access::user`], and unless the sender of `request` may do the operation on this group.
+    /// As [`Access::user`], and unless the sender of `request` may do the operation on this group. An exempt request passes.
     pub async fn require_on_group(
         &self,
         request: &Parts,
         operation: Operation,
         group: &str,
     ) -> Result<(), Denied> {
+        if self.exempts(request) {
+            return Ok(());
+        }
         self.require(&self.user(request).await?, operation, ResourceType::Group, group).await
     }
 

@@ -4,7 +4,7 @@ use security::Principal;
 use security::sasl::Mechanism;
 use transport::{Properties, SettingsError};
 
-/// `cluster` or `none`.
+/// `cluster`, `optional` or `none`.
 pub const AUTHENTICATION: &str = "rest.authentication";
 const SUPER_USERS: &str = "rest.super.users";
 const SERVERS: &str = "rest.sasl.bootstrap.servers";
@@ -18,21 +18,31 @@ pub fn is_key(key: &str) -> bool {
         || key.strip_prefix(HTTPS_PREFIX).is_some_and(|rest| rest.starts_with("ssl."))
 }
 
-/// Whether the keys ask for a protected API.
+/// Which requests need a login.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mode {
+    None,
+    /// Those with TLS. The others may do everything.
+    Optional,
+    Cluster,
+}
+
+/// The protection that the keys ask for.
 ///
 /// # Errors
 /// When `rest.authentication` has an unknown value, or other keys ask for a protection that the API would not have.
-pub fn is_on(properties: &Properties) -> Result<bool, SettingsError> {
+pub(crate) fn mode(properties: &Properties) -> Result<Mode, SettingsError> {
     let why = match given(properties, AUTHENTICATION).map(str::to_ascii_lowercase).as_deref() {
-        Some("cluster") => return Ok(true),
-        Some("none") => return Ok(false),
-        Some(_) => "write cluster or none".to_owned(),
+        Some("cluster") => return Ok(Mode::Cluster),
+        Some("optional") => return Ok(Mode::Optional),
+        Some("none") => return Ok(Mode::None),
+        Some(_) => "write cluster, optional or none".to_owned(),
         None => match properties.keys().find(|key| is_key(key) && given(properties, key).is_some())
         {
             Some(key) => {
-                format!("{key} has an effect only with the value cluster; write cluster or none")
+                format!("{key} has no effect without it; write cluster, optional or none")
             }
-            None => return Ok(false),
+            None => return Ok(Mode::None),
         },
     };
     Err(SettingsError::new(AUTHENTICATION, why))

@@ -103,6 +103,19 @@ async fn without_the_acls_only_super_users_pass_and_without_sasl_no_password_doe
 }
 
 #[tokio::test]
+async fn while_logins_are_optional_plain_requests_pass_and_the_others_are_checked() {
+    let cluster = cluster().await;
+    let keys = with(cluster.worker_keys("worker"), &[(AUTHENTICATION, "optional")]);
+    let (address, trust) = (api(&cluster, &keys).await, cluster.authority.trust());
+    assert_eq!(status(get(&trust, format!("http://{address}/"))).await, 200);
+    for (keys, expected) in
+        [(cluster.client_keys("ann"), 200), (cluster.client_keys("bob"), 403), (trust, 401)]
+    {
+        assert_eq!(status(get(&keys, format!("https://{address}/"))).await, expected);
+    }
+}
+
+#[tokio::test]
 async fn without_an_authorizer_every_login_passes() {
     let cluster = ProtectedBroker::start(&[("authorizer.class.name", "")]).await;
     let url = format!("https://{}/", api(&cluster, &cluster.worker_keys("worker")).await);

@@ -25,6 +25,8 @@ use crate::tls::Caller;
 
 /// Verifications at a time. Each costs a key derivation, and whoever reaches the port can ask for one.
 const MAX_VERIFICATIONS: usize = 8;
+/// Requests that are verified or wait for a turn. A port cannot close their connections to make room for a probe.
+const MAX_UNVERIFIED: usize = 48;
 /// For the wait for a turn and the verification together.
 const VERIFICATION_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long verified credentials are taken without another verification.
@@ -46,16 +48,26 @@ impl User {
     }
 }
 
+/// Whether a request came to a port with [`crate::Https`] without TLS.
+pub fn is_plain(request: &Parts) -> bool {
+    request.extensions.get::<Caller>().is_some_and(|caller| !caller.is_encrypted)
+}
+
 /// The logins of one API.
 #[derive(Debug)]
 pub struct Logins {
     remembered: Mutex<Remembered>,
+    places: Semaphore,
     turns: Semaphore,
 }
 
 impl Default for Logins {
     fn default() -> Logins {
-        Logins { remembered: Mutex::default(), turns: Semaphore::new(MAX_VERIFICATIONS) }
+        Logins {
+            remembered: Mutex::default(),
+            places: Semaphore::new(MAX_UNVERIFIED),
+            turns: Semaphore::new(MAX_VERIFICATIONS),
+        }
     }
 }
 
@@ -99,6 +111,8 @@ impl Logins {
         if let Some(principal) = known() {
             return Ok(principal);
         }
+        let busy = |_| Denied::Unavailable("too many logins wait to be verified".to_owned());
+        let _place = self.places.try_acquire().map_err(busy)?;
         let _turn = self.turns.acquire().await;
         // Another request may have had the same credentials.
         if let Some(principal) = known() {

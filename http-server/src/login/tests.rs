@@ -73,16 +73,19 @@ async fn nothing_is_verified_without_tls_or_of_a_malformed_header() {
 }
 
 #[tokio::test]
-async fn few_credentials_are_verified_at_a_time() {
+async fn few_credentials_are_verified_at_a_time_and_few_wait() {
     let (logins, asked) = (Logins::default(), Cell::new(0));
     let request = request(true, None, Some(&basic("ann:slow")));
     let verify = |_| {
         asked.set(asked.get() + 1);
         pending()
     };
-    let mut all: Vec<_> = (0..20).map(|_| Box::pin(logins.user(&request, verify))).collect();
+    let mut all: Vec<_> =
+        (0..MAX_UNVERIFIED).map(|_| Box::pin(logins.user(&request, verify))).collect();
     assert!(all.iter_mut().all(|one| one.now_or_never().is_none()));
     assert_eq!(asked.get(), MAX_VERIFICATIONS);
+    let one_more = logins.user(&request, verify).now_or_never();
+    assert!(matches!(one_more, Some(Err(Denied::Unavailable(_)))));
 }
 
 #[test]

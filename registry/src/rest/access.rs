@@ -1,5 +1,6 @@
-//! Who may do what, with `rest.authentication=cluster`. Every user may read; a change needs Write on a topic.
+//! Who may do what, when the API has logins. Every user may read; a change needs a right on a topic.
 
+use axum::http::Method;
 use axum::http::request::Parts;
 use http_login::{Access, Denied, Operation, ResourceType, User};
 
@@ -7,6 +8,14 @@ use super::input::Input;
 use crate::error::Refusal;
 
 const OPEN_PATHS: [&str; 3] = ["/livez", "/readyz", "/metrics"];
+
+/// Who sent a request.
+#[derive(Clone, Debug)]
+pub(super) enum Sender {
+    User(User),
+    /// It came without TLS while logins are optional, and may do everything.
+    Exempt,
+}
 
 /// The logins of an instance.
 #[derive(Debug)]
@@ -17,30 +26,38 @@ pub(crate) struct TopicAccess {
 }
 
 impl TopicAccess {
-    /// Adds its user to a request.
+    /// Adds its sender to a request.
     pub(super) async fn log_in(&self, request: &mut Parts) -> Result<(), Refusal> {
-        if !OPEN_PATHS.contains(&request.uri.path()) {
+        if self.access.exempts(request) {
+            request.extensions.insert(Sender::Exempt);
+        } else if !OPEN_PATHS.contains(&request.uri.path()) {
             let user = self.access.user(request).await?;
-            request.extensions.insert(user);
+            request.extensions.insert(Sender::User(user));
         }
         Ok(())
     }
 
     /// Who may write the schemas' topic may make every change.
     pub(super) async fn allow_change(&self, input: &Input) -> Result<(), Refusal> {
-        let user = input.user.as_ref().ok_or(Denied::NoLogin)?;
-        let of_all = self.may_write(user, &self.topic).await;
+        let user = match input.sender.as_ref().ok_or(Denied::NoLogin)? {
+            Sender::User(user) => user,
+            Sender::Exempt => return Ok(()),
+        };
+        let of_all = self.require(user, Operation::Write, &self.topic).await;
+        // Without its schema, the records of a topic cannot be read.
+        let deletes = input.method == Method::DELETE && !input.uri.path().starts_with("/config");
+        let operation = if deletes { Operation::Delete } else { Operation::Write };
         // The mode IMPORT lets a client choose ids, which all subjects share.
         let subject = input.scope()?.filter(|_| !input.uri.path().starts_with("/mode"));
         let topic = subject.as_deref().and_then(topic_of);
         match (of_all, topic) {
-            (Err(_), Some(topic)) => self.may_write(user, topic).await,
+            (Err(_), Some(topic)) => self.require(user, operation, topic).await,
             (of_all, _) => of_all,
         }
     }
 
-    async fn may_write(&self, user: &User, topic: &str) -> Result<(), Refusal> {
-        Ok(self.access.require(user, Operation::Write, ResourceType::Topic, topic).await?)
+    async fn require(&self, user: &User, operation: Operation, topic: &str) -> Result<(), Refusal> {
+        Ok(self.access.require(user, operation, ResourceType::Topic, topic).await?)
     }
 }
 

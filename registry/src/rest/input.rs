@@ -5,9 +5,9 @@ use std::collections::HashMap;
 use axum::extract::{FromRequest, FromRequestParts, Path, Query, Request};
 use axum::http::{Method, Uri};
 use bytes::Bytes;
-use http_login::User;
 use serde::de::DeserializeOwned;
 
+use super::access::Sender;
 use super::forward::FORWARDED;
 use crate::error::Refusal;
 use crate::state::{CONTEXT_PREFIX, Selector, Shown};
@@ -24,7 +24,7 @@ pub(super) struct Input {
     pub(super) body: Bytes,
     pub(super) is_forwarded: bool,
     /// Who sent it, if the API has logins.
-    pub(super) user: Option<User>,
+    pub(super) sender: Option<Sender>,
     path: HashMap<String, String>,
     query: HashMap<String, String>,
 }
@@ -38,11 +38,11 @@ impl<S: Send + Sync> FromRequest<S> for Input {
         let Query(query) = Query::try_from_uri(&parts.uri).map_err(bad_request)?;
         let (method, uri) = (parts.method.clone(), parts.uri.clone());
         let is_forwarded = parts.headers.contains_key(FORWARDED);
-        let user = parts.extensions.remove();
+        let sender = parts.extensions.remove();
         let body = Bytes::from_request(Request::from_parts(parts, body), state).await;
         let body =
             body.map_err(|error| Refusal::Http(error.status().as_u16(), error.body_text()))?;
-        Ok(Input { method, uri, body, is_forwarded, user, path, query })
+        Ok(Input { method, uri, body, is_forwarded, sender, path, query })
     }
 }
 

@@ -10,7 +10,7 @@ use client::{
     JoinedMember, LostReason,
 };
 use parking_lot::Mutex;
-use protocol::Str;
+use protocol::{ErrorCode, Str};
 use serde_json::json;
 use tokio::sync::watch;
 
@@ -181,8 +181,15 @@ impl GroupProtocol for Participant {
 
     fn failed(&self, error: GroupError) {
         self.record.lock().is_refused = true;
-        self.set_leader(Leader::Unknown(format!(
-            "{error}; stop other kinds of registries in this group"
-        )));
+        let code = match &error {
+            GroupError::Refused { error, .. } => Some(error.code),
+            GroupError::Client { error, .. } => error.code(),
+        };
+        let advice = match code {
+            Some(ErrorCode::GROUP_AUTHORIZATION_FAILED) => "; give the registry Read on this group",
+            Some(_) => "; stop other kinds of registries in this group",
+            None => "",
+        };
+        self.set_leader(Leader::Unknown(format!("{error}{advice}")));
     }
 }

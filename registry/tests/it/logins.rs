@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use broker_testing::certificates::with;
 use broker_testing::protected::ProtectedBroker;
 use client::{Client, ClientConfig, ClientSecurity};
 use registry::RegistryConfig;
@@ -44,6 +45,7 @@ async fn every_user_reads_and_write_on_a_topic_changes_its_subjects_through_a_fo
         (&reader, "GET /schemas/ids/1", &schema, 200),
         (&reader, "POST /subjects/orders-value", &schema, 200),
         (&reader, "DELETE /subjects/orders-value", &schema, 403),
+        (&shop, "DELETE /subjects/orders-value", &schema, 403),
         (&shop, "POST /subjects/other-value/versions", &schema, 403),
         (&shop, "POST /subjects/orders/versions", &schema, 403),
         (&shop, "PUT /config/orders-key", &level, 200),
@@ -55,5 +57,24 @@ async fn every_user_reads_and_write_on_a_topic_changes_its_subjects_through_a_fo
         let (status, answer) = api.send(request, body.to_string()).await;
         assert_eq!(status, expected, "{request}: {answer}");
         assert!(status == 200 || answer["error_code"] == status, "{request}: {answer}");
+    }
+}
+
+#[tokio::test]
+async fn while_logins_are_optional_a_plain_client_changes_schemas_through_a_follower() {
+    let cluster = ProtectedBroker::start(&[]).await;
+    let mut config = RegistryConfig::new(&cluster.broker.bootstrap());
+    config.listen.set_port(0);
+    config.properties = with(cluster.worker_keys("worker"), &[("rest.authentication", "optional")]);
+    let (_leader, _) = start(config.clone()).await;
+    let (follower, plain) = start(config).await;
+    plain.until_metric("leader 0").await;
+    let http = transport::http::client(&cluster.client_keys("reader")).unwrap();
+    let http = http.timeout(Duration::from_secs(60)).build().unwrap();
+    let reader = Api { url: format!("https://{}", follower.addr()), http };
+    for (api, expected) in [(&reader, 403), (&plain, 200)] {
+        let schema = json!({ "schema": "\"int\"" }).to_string();
+        let (status, answer) = api.send("POST /subjects/orders-value/versions", schema).await;
+        assert_eq!(status, expected, "{answer}");
     }
 }

@@ -3,6 +3,7 @@
 use super::QueryError;
 use super::lookup::Lookup;
 use super::page::Page;
+use reqwest::StatusCode;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use transport::{Properties, SettingsError};
@@ -55,11 +56,11 @@ impl Peers {
         Peers::new(&Properties::new(), false)
     }
 
-    pub(super) fn new(properties: &Properties, has_tls: bool) -> Peers {
+    pub(super) fn new(properties: &Properties, requires_tls: bool) -> Peers {
         let client = http_login::peer_client(properties, |client| {
             client.connect_timeout(CONNECT_TIMEOUT).pool_idle_timeout(IDLE_TIMEOUT)
         });
-        Peers { client, scheme: if has_tls { "https" } else { "http" } }
+        Peers { client, scheme: if requires_tls { "https" } else { "http" } }
     }
 
     pub(super) async fn read(
@@ -79,8 +80,13 @@ impl Peers {
     async fn post(&self, address: &str, request: &PeerRequest) -> Result<PeerResponse, PeerError> {
         let client =
             self.client.as_ref().map_err(|error| PeerError::NoClient(error.to_string()))?;
-        let sent = client.post(format!("{}://{address}{PATH}", self.scheme)).json(request).send();
-        let (mut response, mut body) = (sent.await?.error_for_status()?, Vec::new());
+        let send = |scheme| client.post(format!("{scheme}://{address}{PATH}")).json(request).send();
+        let mut response = send(self.scheme).await?;
+        // That worker already requires TLS, and this one does not yet.
+        if response.status() == StatusCode::UPGRADE_REQUIRED {
+            response = send("https").await?;
+        }
+        let (mut response, mut body) = (response.error_for_status()?, Vec::new());
         while let Some(chunk) = response.chunk().await? {
             body.extend_from_slice(&chunk);
             if body.len() > MAX_RESPONSE_BYTES {

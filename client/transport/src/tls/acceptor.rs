@@ -149,7 +149,8 @@ fn client_verifier(properties: &Properties) -> Result<Arc<dyn ClientCertVerifier
     };
     let trust = Trust::load(properties)?;
     let (roots, provider) = (Arc::clone(trust.roots()), Arc::new(default_provider()));
-    let by_authority = WebPkiClientVerifier::builder_with_provider(roots, provider).build();
-    let by_authority = by_authority.map_err(|error| wrong(&error.to_string()))?;
-    Ok(Arc::new(OfClients { trust, by_authority, required }))
+    let by_authority = (!roots.is_empty())
+        .then(|| WebPkiClientVerifier::builder_with_provider(roots, provider).build());
+    let by_authority = by_authority.transpose().map_err(|error| wrong(&error.to_string()))?;
+    Ok(Arc::new(OfClients { subjects: trust.subjects(), trust, by_authority, required }))
 }

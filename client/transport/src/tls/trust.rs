@@ -3,7 +3,8 @@
 use std::sync::{Arc, LazyLock};
 
 use rustls::pki_types::{CertificateDer, UnixTime};
-use rustls::{CertificateError, RootCertStore};
+use rustls::{CertificateError, DistinguishedName, RootCertStore};
+use x509_parser::x509::X509Version;
 
 use super::verifier::ALGORITHMS;
 use super::version_one::VersionOne;
@@ -22,8 +23,9 @@ static SYSTEM: LazyLock<Arc<RootCertStore>> = LazyLock::new(|| {
 
 #[derive(Debug, Default)]
 pub(super) struct Trust {
-    /// `None` without a trust store.
+    /// The authorities; `None` without a trust store.
     roots: Option<Arc<RootCertStore>>,
+    /// All that the store holds. Those that are no authorities stand only for themselves.
     certificates: Vec<CertificateDer<'static>>,
 }
 
@@ -32,11 +34,10 @@ impl Trust {
         let Some((source, certificates)) = store::trusted(properties)? else {
             return Ok(Self::default());
         };
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(certificates.iter().cloned());
-        if roots.is_empty() {
+        if anchors(&certificates).is_empty() {
             return Err(source.error("it holds no certificate that can be read"));
         }
+        let roots = anchors(certificates.iter().filter(|held| may_sign(held)));
         Ok(Self { roots: Some(Arc::new(roots)), certificates })
     }
 
@@ -49,8 +50,17 @@ impl Trust {
         self.roots.as_ref().unwrap_or_else(|| &SYSTEM)
     }
 
+    /// The issuers by which a client chooses among its certificates.
+    pub(super) fn subjects(&self) -> Vec<DistinguishedName> {
+        if self.is_configured() {
+            anchors(&self.certificates).subjects()
+        } else {
+            SYSTEM.subjects()
+        }
+    }
+
     /// Whether a certificate needs no check of its chain: the trust store holds it, as Java allows, or it is of version 1 and the store
-    /// holds its signer. It must not have expired.
+    /// holds its authority. It must not have expired.
     pub(super) fn vouches_for(
         &self,
         certificate: &CertificateDer<'_>,
@@ -58,7 +68,8 @@ impl Trust {
     ) -> Result<bool, CertificateError> {
         if !self.certificates.iter().any(|held| held.as_ref() == certificate.as_ref()) {
             let Some(old) = VersionOne::of(certificate) else { return Ok(false) };
-            if !self.certificates.iter().any(|held| old.is_signed_by(held, &ALGORITHMS)) {
+            let mut authorities = self.certificates.iter().filter(|held| may_sign(held));
+            if !authorities.any(|held| old.is_signed_by(held, &ALGORITHMS)) {
                 return Err(CertificateError::UnknownIssuer);
             }
         }
@@ -73,4 +84,22 @@ impl Trust {
             Ok(true)
         }
     }
+}
+
+fn anchors<'a>(
+    certificates: impl IntoIterator<Item = &'a CertificateDer<'static>>,
+) -> RootCertStore {
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(certificates.into_iter().cloned());
+    roots
+}
+
+/// Whether a trusted certificate is an authority, by Java's rule. rustls takes every one for that. Before version 3, a certificate
+/// could not say what it is for.
+fn may_sign(certificate: &[u8]) -> bool {
+    x509_parser::parse_x509_certificate(certificate).is_ok_and(|(_, parsed)| {
+        let usage = parsed.key_usage();
+        let signs = usage.is_ok_and(|usage| usage.is_none_or(|usage| usage.value.key_cert_sign()));
+        parsed.version() != X509Version::V3 || (parsed.is_ca() && signs)
+    })
 }

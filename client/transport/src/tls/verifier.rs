@@ -90,7 +90,9 @@ impl ServerCertVerifier for OfServers {
 #[derive(Debug)]
 pub(super) struct OfClients {
     pub(super) trust: Trust,
-    pub(super) by_authority: Arc<dyn ClientCertVerifier>,
+    pub(super) subjects: Vec<DistinguishedName>,
+    /// `None` when the trust store holds no authority.
+    pub(super) by_authority: Option<Arc<dyn ClientCertVerifier>>,
     pub(super) required: bool,
 }
 
@@ -100,7 +102,7 @@ impl ClientCertVerifier for OfClients {
     }
 
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
-        self.by_authority.root_hint_subjects()
+        &self.subjects
     }
 
     fn verify_client_cert(
@@ -112,7 +114,8 @@ impl ClientCertVerifier for OfClients {
         if self.trust.vouches_for(certificate, now)? {
             return Ok(ClientCertVerified::assertion());
         }
-        self.by_authority.verify_client_cert(certificate, chain, now)
+        let by_authority = self.by_authority.as_ref().ok_or(CertificateError::UnknownIssuer)?;
+        by_authority.verify_client_cert(certificate, chain, now)
     }
 
     signatures!();

@@ -7,4 +7,5 @@ mod certificates;
 mod handshakes;
 mod logins;
 mod pair;
+mod signers;
 mod stores;

@@ -35,6 +35,7 @@ pub(super) struct Http {
 
 impl Http {
     pub(super) fn new(trust: TrustStore, patience: Patience) -> Result<Http, RegistryError> {
+        let upgraded = Upgraded::new(trust.is_default);
         let tls = trust.client_config().map_err(|error| RegistryError::Unusable(cause(&error)))?;
         let mut tcp = HttpConnector::new();
         tcp.enforce_http(false);
@@ -43,7 +44,7 @@ impl Http {
         let mut builder = Client::builder(TokioExecutor::new());
         let client = builder.pool_timer(TokioTimer::new()).build((tcp, tls).into());
         let timeout = patience.connect_timeout.saturating_add(patience.read_timeout);
-        Ok(Http { client, timeout, upgraded: Upgraded::default() })
+        Ok(Http { client, timeout, upgraded })
     }
 
     /// A GET, or a POST of `body`.

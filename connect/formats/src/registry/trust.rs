@@ -17,7 +17,10 @@ const END: &str = "-----END CERTIFICATE-----";
 
 /// Certificate authorities. By default they are the public ones of Mozilla's list.
 #[derive(Debug)]
-pub struct TrustStore(RootCertStore);
+pub struct TrustStore {
+    roots: RootCertStore,
+    pub(super) is_default: bool,
+}
 
 /// Why a trust store cannot be used. It repeats nothing of what the store holds.
 #[derive(Debug, thiserror::Error)]
@@ -34,7 +37,10 @@ pub enum TrustStoreError {
 
 impl Default for TrustStore {
     fn default() -> TrustStore {
-        TrustStore(webpki_roots::TLS_SERVER_ROOTS.iter().cloned().collect())
+        TrustStore {
+            roots: webpki_roots::TLS_SERVER_ROOTS.iter().cloned().collect(),
+            is_default: true,
+        }
     }
 }
 
@@ -60,7 +66,10 @@ impl TrustStore {
             let certificate = BASE64_STANDARD.decode(encoded).map_err(|_| damaged())?;
             roots.add(certificate.into()).map_err(|_| damaged())?;
         }
-        if roots.is_empty() { Err(TrustStoreError::NoCertificate) } else { Ok(TrustStore(roots)) }
+        if roots.is_empty() {
+            return Err(TrustStoreError::NoCertificate);
+        }
+        Ok(TrustStore { roots, is_default: false })
     }
 
     /// A client that checks a server's certificate against these authorities and against the host of its URL.
@@ -68,6 +77,6 @@ impl TrustStore {
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let builder = ClientConfig::builder_with_provider(provider);
         let builder = builder.with_safe_default_protocol_versions()?;
-        Ok(builder.with_root_certificates(self.0).with_no_client_auth())
+        Ok(builder.with_root_certificates(self.roots).with_no_client_auth())
     }
 }

@@ -1,4 +1,5 @@
-//! Requests to a registry that has an `http` URL and asks for TLS, as a protected registry of the worker's own cluster does.
+//! Requests to a registry that has an `http` URL and asks for TLS, as a protected registry of the worker's own cluster does; and to one
+//! that has an `https` URL without credentials or a trust store, and no certificate of a public authority.
 //!
 //! They go to the same host and port with the worker's certificate, and without the endpoint's credentials.
 
@@ -7,6 +8,7 @@ use std::collections::BTreeSet;
 use http_body_util::{BodyExt as _, Limited};
 use hyper::header::{ACCEPT, CONTENT_TYPE};
 use hyper::{Response, StatusCode};
+use hyper_util::client::legacy;
 use parking_lot::Mutex;
 use serde_json::Value as Json;
 use url::Url;
@@ -14,11 +16,18 @@ use url::Url;
 use super::Endpoint;
 use super::http::{Exchanged, MAX_ANSWER_BYTES, MEDIA_TYPE};
 
-/// The URLs of the endpoints that have asked for TLS.
-#[derive(Debug, Default)]
-pub(super) struct Upgraded(Mutex<BTreeSet<String>>);
+#[derive(Debug)]
+pub(super) struct Upgraded {
+    /// Of the endpoints that get the worker's certificate.
+    urls: Mutex<BTreeSet<String>>,
+    has_default_trust: bool,
+}
 
 impl Upgraded {
+    pub(super) fn new(has_default_trust: bool) -> Upgraded {
+        Upgraded { urls: Mutex::default(), has_default_trust }
+    }
+
     /// The answer to `plain`, unless the endpoint asks for TLS or has done so before. After a failed connection the next request is plain
     /// again, since the registry's protection may have been turned off.
     pub(super) async fn exchange(
@@ -28,15 +37,19 @@ impl Upgraded {
         body: Option<&Json>,
         plain: impl Future<Output = Exchanged>,
     ) -> Exchanged {
-        let Some(client) = ::transport::upgrade::client().filter(|_| !endpoint.is_https()) else {
+        let is_https = endpoint.is_https();
+        let may_upgrade = !is_https || (self.has_default_trust && endpoint.credentials.is_none());
+        let Some(client) = ::transport::upgrade::client().filter(|_| may_upgrade) else {
             return plain.await;
         };
-        if !self.0.lock().contains(&endpoint.url) {
-            let answer = plain.await?;
-            if answer.0 != StatusCode::UPGRADE_REQUIRED {
-                return Ok(answer);
+        if !self.urls.lock().contains(&endpoint.url) {
+            match plain.await {
+                Ok((StatusCode::UPGRADE_REQUIRED, _)) => {}
+                Err(error)
+                    if is_https && error.downcast_ref().is_some_and(legacy::Error::is_connect) => {}
+                outcome => return outcome,
             }
-            self.0.lock().insert(endpoint.url.clone());
+            self.urls.lock().insert(endpoint.url.clone());
         }
         let url =
             with_tls(&format!("{}{path}", endpoint.url)).ok_or("the URL has no https form")?;
@@ -46,7 +59,7 @@ impl Upgraded {
         };
         let response = request.header(ACCEPT, MEDIA_TYPE).send().await.inspect_err(|error| {
             if error.is_connect() {
-                self.0.lock().remove(&endpoint.url);
+                self.urls.lock().remove(&endpoint.url);
             }
         })?;
         let (head, body) = Response::<reqwest::Body>::from(response).into_parts();

@@ -35,4 +35,11 @@ async fn the_workers_certificate_is_shown_to_a_registry_of_its_cluster_and_to_no
     use_certificate_of(&cluster.client_keys("worker")).unwrap();
     assert_eq!(register().await, Ok(1));
     assert_eq!(client.look_up("orders-value", "\"int\"", false).await, Ok(1));
+
+    let other = TrustStore::parse(&Authority::new("other").pem()).unwrap();
+    for (trust, expected) in [(TrustStore::default(), Some(1)), (other, None)] {
+        let endpoints = vec![Endpoint::parse(&format!("https://{}", registry.addr())).unwrap()];
+        let client = RegistryClient::new(endpoints, trust, PATIENCE, "AVRO").unwrap();
+        assert_eq!(client.look_up("orders-value", "\"int\"", false).await.ok(), expected);
+    }
 }

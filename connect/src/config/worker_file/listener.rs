@@ -16,8 +16,7 @@ const DEFAULT_PORT: u16 = 8083;
 const ADVERTISED_HOST: &str = "rest.advertised.host.name";
 const ADVERTISED_PORT: &str = "rest.advertised.port";
 const ADVERTISED_LISTENER: &str = "rest.advertised.listener";
-pub(super) const NO_TLS: &str =
-    "the REST API has TLS only with rest.authentication=cluster and listeners.https.ssl.* or ssl.*";
+pub(super) const NO_TLS: &str = "the REST API requires TLS only with rest.authentication=cluster and listeners.https.ssl.* or ssl.*";
 
 pub(super) struct Rest {
     pub listen: SocketAddr,

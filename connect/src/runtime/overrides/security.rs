@@ -4,9 +4,11 @@ use client::secret::is_secret_key;
 use client::{Client, ClientSecurity};
 use transport::laid_over;
 
+use super::refused::{TOKEN_URL, refused};
 use crate::config::{Config, ConfigProblem, with_prefix};
 
-const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
+/// The beginnings of the `ssl.*` keys that say which servers are believed to be brokers.
+const TRUST: [&str; 3] = ["ssl.truststore.", "ssl.ca.", "ssl.endpoint."];
 
 /// One of the clients of a task.
 #[derive(Clone, Copy, Debug)]
@@ -63,17 +65,15 @@ impl Role {
     }
 
     fn layers(self, worker: &Config, overrides: Config) -> Result<Config, ConfigProblem> {
-        if overrides.get(TOKEN_URL).is_some_and(|url| !url.trim().starts_with("http")) {
-            let key = self.override_prefix() + TOKEN_URL;
-            return Err(ConfigProblem::invalid(
-                &key,
-                "a connector can name only an http: or https: URL",
-            ));
-        }
         let mut inherited = laid_over(keys(worker, ""), keys(worker, self.prefix()));
-        // Else a connector could have the worker's password sent in plain text, or to an address of its choice.
+        if let Some((key, why)) = refused(&inherited, &overrides) {
+            return Err(ConfigProblem::invalid(&(self.override_prefix() + key), why));
+        }
+        // Else a connector could have the worker's password sent in plain text, or to a server of its choice.
+        let exposes =
+            |key: &str| !key.starts_with("ssl.") || TRUST.iter().any(|of| key.starts_with(of));
         let changes = |(key, value): (&String, &String)| inherited.get(key) != Some(value);
-        if overrides.iter().filter(|(key, _)| !key.starts_with("ssl.")).any(changes) {
+        if overrides.iter().filter(|(key, _)| exposes(key)).any(changes) {
             inherited.retain(|key, value| {
                 let is_token_file = key == TOKEN_URL && !value.trim().starts_with("http");
                 !(is_token_file || (key.starts_with("sasl.") && is_secret_key(key)))
@@ -136,6 +136,8 @@ mod tests {
                 .ends_with(TOKEN_URL)
         );
         assert_eq!(problem("sasl.jaas.config=M required username=c password=own;"), None);
+        let unchecked = problem("ssl.endpoint.identification.algorithm=");
+        assert_eq!(unchecked.unwrap(), "producer.override.sasl.jaas.config");
         assert_eq!(problem("ssl.enabled.protocols=TLSv1.3"), None);
     }
 }

@@ -6,11 +6,13 @@ fn properties(pairs: &[(&str, &str)]) -> Properties {
 
 #[test]
 fn a_key_that_asks_for_protection_is_never_ignored() {
-    assert!(!is_on(&properties(&[("ssl.keystore.type", "PEM")])).unwrap());
-    assert!(is_on(&properties(&[(AUTHENTICATION, " Cluster")])).unwrap());
-    assert!(!is_on(&properties(&[(AUTHENTICATION, "none"), (SUPER_USERS, "User:a")])).unwrap());
+    let of = |pairs: &[(&str, &str)]| mode(&properties(pairs)).unwrap();
+    assert_eq!(of(&[("ssl.keystore.type", "PEM")]), Mode::None);
+    assert_eq!(of(&[(AUTHENTICATION, " Cluster")]), Mode::Cluster);
+    assert_eq!(of(&[(AUTHENTICATION, "optional")]), Mode::Optional);
+    assert_eq!(of(&[(AUTHENTICATION, "none"), (SUPER_USERS, "User:a")]), Mode::None);
     for key in [AUTHENTICATION, SUPER_USERS, "listeners.https.ssl.keystore.location"] {
-        assert_eq!(is_on(&properties(&[(key, "on")])).unwrap_err().key(), AUTHENTICATION);
+        assert_eq!(mode(&properties(&[(key, "on")])).unwrap_err().key(), AUTHENTICATION);
     }
 }
 

@@ -66,7 +66,7 @@ impl QueryListener {
     }
 
     /// With `rest.authentication=cluster` among the keys of Kafka's clients, the port has TLS, and a query needs a login of the cluster
-    /// at `bootstrap` with Read on the application's group.
+    /// at `bootstrap` with DescribeConfigs on the application's group. With `optional`, queries without TLS need neither.
     ///
     /// # Errors
     /// When a key is wrong, or there is no certificate for the port.
@@ -76,7 +76,7 @@ impl QueryListener {
         bootstrap: &str,
     ) -> Result<QueryListener, ListenError> {
         let access = Access::new(properties, bootstrap)?.map(Arc::new);
-        let peers = Peers::new(properties, access.is_some());
+        let peers = Peers::new(properties, access.as_deref().is_some_and(Access::requires_tls));
         Ok(QueryListener { access, peers, ..self })
     }
 

@@ -49,7 +49,8 @@ async fn guarded(State(checks): State<Arc<Checks>>, request: Request, next: Next
         return json::error(StatusCode::FORBIDDEN, forbidden);
     }
     if let Some(access) = &checks.access
-        && let Err(denied) = access.require_on_group(&parts, Operation::Read, &checks.group).await
+        && let Err(denied) =
+            access.require_on_group(&parts, Operation::DescribeConfigs, &checks.group).await
     {
         return denied.respond(json::error);
     }

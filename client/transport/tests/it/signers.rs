@@ -1,0 +1,44 @@
+//! Which certificates of a trust store may sign others.
+
+use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, KeyUsagePurpose};
+use transport::tls::Acceptor;
+
+use crate::certificates::Certified;
+use crate::pair::{meet, mutual, refusal, ssl};
+
+fn named(name: &str) -> CertificateParams {
+    let mut params = CertificateParams::new(["localhost".to_owned()]).unwrap();
+    params.distinguished_name.push(DnType::CommonName, name);
+    params
+}
+
+/// A self-signed certificate, and one that its key has signed. The owners of both trust the first.
+fn signer_and_signed(is_ca: IsCa, key_usages: Vec<KeyUsagePurpose>) -> [Certified; 2] {
+    let (key, other_key) = (KeyPair::generate().unwrap(), KeyPair::generate().unwrap());
+    let mut params = named("ann");
+    (params.is_ca, params.key_usages) = (is_ca, key_usages);
+    let own = params.self_signed(&key).unwrap().pem();
+    let other = named("admin").signed_by(&other_key, &Issuer::from_params(&params, &key));
+    [(own.clone(), key), (other.unwrap().pem(), other_key)].map(|(certificate_pem, key)| {
+        Certified { certificate_pem, key_pem: key.serialize_pem(), trusted_pem: own.clone() }
+    })
+}
+
+#[tokio::test]
+async fn a_trusted_certificate_that_is_no_authority_stands_only_for_itself() {
+    let authority = || IsCa::Ca(BasicConstraints::Unconstrained);
+    for (is_ca, usages) in [
+        (IsCa::NoCa, vec![]),
+        (IsCa::ExplicitNoCa, vec![KeyUsagePurpose::KeyCertSign]),
+        (authority(), vec![KeyUsagePurpose::DigitalSignature]),
+    ] {
+        let [signer, signed] = signer_and_signed(is_ca, usages);
+        let (client, server) = (ssl(signer.inline()), mutual(signer.inline()));
+        assert_eq!(meet(&client, &server).await.unwrap(), "User:CN=ann");
+        refusal(&ssl(signed.inline()), &server).await;
+        refusal(&client, &Acceptor::new(&signed.inline()).unwrap()).await;
+    }
+    let [_, signed] = signer_and_signed(authority(), vec![KeyUsagePurpose::KeyCertSign]);
+    let met = meet(&ssl(signed.inline()), &mutual(signed.inline())).await;
+    assert_eq!(met.unwrap(), "User:CN=admin");
+}
