@@ -9,19 +9,24 @@ use security::Principal;
 use security::principal::USER;
 use security::token::DelegationToken;
 
-use super::delegation_tokens::{EXPIRY, check_client, key, period, submit};
+use super::delegation_tokens::{EXPIRY, FIRST_WITH_REQUESTER, check_client, key, period, submit};
 use crate::context::{Broker, RequestContext};
 
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
     ctx: &RequestContext,
     request: CreateDelegationTokenRequest,
-    _version: i16,
+    version: i16,
 ) -> CreateDelegationTokenResponse {
     let requester = &ctx.identity.principal;
     let owner = owner(&request, requester);
     let created = create(broker, ctx, &request, &owner).await;
-    created.unwrap_or_else(|code| refused(code.0, &owner, requester))
+    let mut response = created.unwrap_or_else(|code| refused(code.0, &owner));
+    if version >= FIRST_WITH_REQUESTER {
+        response.token_requester_principal_type = Str::copy(requester.kind());
+        response.token_requester_principal_name = Str::copy(requester.name());
+    }
+    response
 }
 
 /// As whom the token is to log in.
@@ -33,17 +38,11 @@ pub(crate) fn owner(request: &CreateDelegationTokenRequest, requester: &Principa
 }
 
 /// A response without a token.
-pub(crate) fn refused(
-    error_code: i16,
-    owner: &Principal,
-    requester: &Principal,
-) -> CreateDelegationTokenResponse {
+pub(crate) fn refused(error_code: i16, owner: &Principal) -> CreateDelegationTokenResponse {
     CreateDelegationTokenResponse {
         error_code,
         principal_type: Str::copy(owner.kind()),
         principal_name: Str::copy(owner.name()),
-        token_requester_principal_type: Str::copy(requester.kind()),
-        token_requester_principal_name: Str::copy(requester.name()),
         issue_timestamp_ms: -1,
         expiry_timestamp_ms: -1,
         max_timestamp_ms: -1,
@@ -81,6 +80,6 @@ async fn create(
         max_timestamp_ms: token.max_ms,
         hmac: key.hmac(&id).into(),
         token_id: Str::from(id),
-        ..refused(0, owner, requester)
+        ..refused(0, owner)
     })
 }

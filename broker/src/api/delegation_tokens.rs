@@ -16,6 +16,8 @@ use crate::context::{Broker, RequestContext};
 use crate::session::{Identity, Proof};
 
 pub(super) const EXPIRY: &str = "delegation.token.expiry.time.ms";
+/// Earlier versions of the responses that describe a token cannot say who asked for it.
+pub(super) const FIRST_WITH_REQUESTER: i16 = 3;
 
 pub(crate) async fn renew(
     broker: &Arc<Broker>,

@@ -11,14 +11,14 @@ use protocol::messages::{DescribeDelegationTokenRequest, DescribeDelegationToken
 use security::Principal;
 use security::token::{DelegationToken, TokenKey};
 
-use super::delegation_tokens::{check_client, key};
+use super::delegation_tokens::{FIRST_WITH_REQUESTER, check_client, key};
 use crate::context::{Broker, RequestContext};
 
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
     ctx: &RequestContext,
     request: DescribeDelegationTokenRequest,
-    _version: i16,
+    version: i16,
 ) -> DescribeDelegationTokenResponse {
     let client = &*ctx.identity;
     let key = match check_client(client).and_then(|()| key(broker)) {
@@ -36,11 +36,17 @@ pub(crate) async fn handle(
     };
     let image = broker.image();
     let tokens = image.tokens().iter().filter(|(_, token)| is_wanted(token));
-    let tokens = tokens.map(|(id, token)| described(key, id, token)).collect();
+    let tokens = tokens.map(|(id, token)| described(key, id, token, version)).collect();
     DescribeDelegationTokenResponse { tokens, ..Default::default() }
 }
 
-fn described(key: &TokenKey, id: &str, token: &DelegationToken) -> DescribedDelegationToken {
+fn described(
+    key: &TokenKey,
+    id: &str,
+    token: &DelegationToken,
+    version: i16,
+) -> DescribedDelegationToken {
+    let if_known = |text: &str| Str::copy(if version >= FIRST_WITH_REQUESTER { text } else { "" });
     let renewer = |of: &Principal| DescribedDelegationTokenRenewer {
         principal_type: Str::copy(of.kind()),
         principal_name: Str::copy(of.name()),
@@ -48,8 +54,8 @@ fn described(key: &TokenKey, id: &str, token: &DelegationToken) -> DescribedDele
     DescribedDelegationToken {
         principal_type: Str::copy(token.owner.kind()),
         principal_name: Str::copy(token.owner.name()),
-        token_requester_principal_type: Str::copy(token.requester.kind()),
-        token_requester_principal_name: Str::copy(token.requester.name()),
+        token_requester_principal_type: if_known(token.requester.kind()),
+        token_requester_principal_name: if_known(token.requester.name()),
         issue_timestamp: token.issued_ms,
         expiry_timestamp: token.expires_ms,
         max_timestamp: token.max_ms,

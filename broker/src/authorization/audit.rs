@@ -15,7 +15,7 @@ const MAX_CHARACTERS: usize = 2_048;
 
 /// Limits how many denials are logged.
 #[derive(Debug, Default)]
-pub(super) struct Denials(Mutex<Window>);
+pub(crate) struct Denials(Mutex<Window>);
 
 #[derive(Debug, Default)]
 struct Window {
@@ -26,7 +26,7 @@ struct Window {
 
 impl Denials {
     /// Whether a denial is logged; if so, how many were left out since the last one that was.
-    pub(super) fn admit(&self, now_ms: u64) -> Option<u64> {
+    pub(crate) fn admit(&self, now_ms: u64) -> Option<u64> {
         let mut window = self.0.lock();
         if now_ms / 1_000 > window.second {
             (window.second, window.logged) = (now_ms / 1_000, 0);

@@ -1,4 +1,4 @@
-//! A node starts with the metadata that it had when it stopped. It decides by ACLs only once it has those of the cluster.
+//! A node starts with the metadata of its last snapshot. It decides by ACLs only once it has those of the cluster.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

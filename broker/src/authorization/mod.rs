@@ -18,6 +18,7 @@ use security::Principal;
 use security::acl::{Authorizer, Operation, ResourceType};
 
 pub(crate) use access::Access;
+pub(crate) use audit::Denials;
 pub(crate) use catch_up::catch_up;
 pub(crate) use verdict::{Rule, Verdict};
 
@@ -34,7 +35,7 @@ pub(crate) const STANDARD_AUTHORIZER: &str =
 pub(crate) struct Authorization {
     authorizer: Option<Authorizer>,
     caught_up: catch_up::CaughtUp,
-    denials: audit::Denials,
+    denials: Denials,
 }
 
 impl Authorization {

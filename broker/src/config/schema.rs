@@ -140,11 +140,17 @@ fn changeable(resource: &ConfigResource, key: &str) -> Result<&'static ConfigDef
     }
 }
 
-/// The metadata log is not encrypted, and how clients log in is read at the start alone.
+/// The metadata log is not encrypted, and how clients connect and log in is read at the start alone.
 fn check_storable(def: &ConfigDef) -> Result<(), String> {
     if def.is_sensitive() {
         Err("secrets are not kept in the metadata: set it in the broker's properties file; key and trust store files are read again when they change".to_owned())
-    } else if matches!(def.name, "sasl.enabled.mechanisms" | "principal.builder.class") {
+    } else if def.name.starts_with("ssl.")
+        || def.name.starts_with("sasl.")
+        || matches!(
+            def.name,
+            "principal.builder.class" | "listeners" | "listener.security.protocol.map"
+        )
+    {
         Err("set it in the broker's properties file, and restart the broker".to_owned())
     } else {
         Ok(())

@@ -11,8 +11,6 @@ const FRAME_STEP_BYTES: usize = 64 * 1024;
 const STALLED_FRAME: Duration = Duration::from_secs(30);
 /// The same while other requests need its memory.
 const STALLED_NEEDED_FRAME: Duration = Duration::from_secs(5);
-/// A client must take some of its responses within this time. A consumer may be busy for long between two polls.
-const STALLED_READER: Duration = Duration::from_secs(120);
 /// The next look where nothing is due.
 const FAR: Duration = Duration::from_secs(3_600);
 
@@ -32,6 +30,7 @@ pub(super) struct Waits {
 /// The times since which a connection has been waiting. What is `None` begins at the next check.
 #[derive(Debug)]
 pub(super) struct Deadlines {
+    /// Also for a client that takes none of its responses: a consumer may be busy for long between two polls.
     max_idle: Duration,
     /// `None` once the client has logged in.
     pub(super) log_in_by: Option<Instant>,
@@ -84,7 +83,7 @@ impl Deadlines {
             Err(CloseReason::NoLogin)
         } else if is_over(frame.map(|since| since + frame_limit)) {
             Err(CloseReason::StalledFrame)
-        } else if is_over(reader.map(|since| since + STALLED_READER)) {
+        } else if is_over(reader.and_then(|since| since.checked_add(self.max_idle))) {
             Err(CloseReason::SlowReader)
         } else if is_over(idle.and_then(|since| since.checked_add(self.max_idle))) {
             Err(CloseReason::Idle)
@@ -122,7 +121,7 @@ mod tests {
         assert!(end(needed, |of| of.read(20_000)).is_none());
 
         let reader = Waits { for_reader: true, ..nothing };
-        assert!(matches!(end(reader, |of| of.read(1)), Some((120, SlowReader))));
+        assert!(matches!(end(reader, |of| of.read(1)), Some((600, SlowReader))));
         assert!(end(reader, Deadlines::wrote).is_none());
     }
 }

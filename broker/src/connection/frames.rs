@@ -1,6 +1,6 @@
 //! Cuts frames out of the byte stream.
 //!
-//! There is no buffer while nothing arrives. A new one is as large as what the peer has sent before suggests, so a steady stream of large
+//! A busy connection uses a small buffer again once its frames are dropped; an idle one has none. A new one is as large as what the peer has sent before suggests, so a steady stream of large
 //! frames is read without copying, and a length alone, which anybody can send, takes little memory.
 
 use std::io;
@@ -32,11 +32,19 @@ pub(crate) struct Frames {
     /// What reads have brought lately.
     usual_read: usize,
     largest_frame: usize,
+    /// Something was read since [`Frames::release`], so an empty buffer is kept.
+    is_busy: bool,
 }
 
 impl Frames {
     pub(crate) fn new(max_frame_bytes: usize) -> Self {
-        Self { buffer: BytesMut::new(), max_frame_bytes, usual_read: 0, largest_frame: 0 }
+        Self {
+            buffer: BytesMut::new(),
+            max_frame_bytes,
+            usual_read: 0,
+            largest_frame: 0,
+            is_busy: false,
+        }
     }
 
     /// The next complete frame without its length: a view into what was read, not a copy.
@@ -101,18 +109,35 @@ impl Frames {
         stream: &mut (impl AsyncRead + Unpin),
         capacity: usize,
     ) -> Poll<io::Result<usize>> {
-        if capacity > self.buffer.capacity() {
+        if capacity > self.buffer.capacity()
+            && !self.buffer.try_reclaim(capacity - self.buffer.len())
+        {
             let mut larger = BytesMut::with_capacity(capacity);
             larger.extend_from_slice(&self.buffer);
             self.buffer = larger;
         }
         let read = tokio_util::io::poll_read_buf(Pin::new(stream), cx, &mut self.buffer);
         match read {
-            Poll::Ready(Ok(count)) => self.usual_read = count.max(self.usual_read / 2),
-            Poll::Pending if self.buffer.is_empty() => self.buffer = BytesMut::new(),
+            Poll::Ready(Ok(count)) => {
+                (self.usual_read, self.is_busy) = (count.max(self.usual_read / 2), true)
+            }
+            Poll::Pending if !self.is_busy => self.release(),
             _ => {}
         }
         read
+    }
+
+    /// Whether [`Frames::release`] may have something to free.
+    pub(super) fn is_busy(&self) -> bool {
+        self.is_busy
+    }
+
+    /// Frees an empty buffer, and keeps none until something arrives.
+    pub(super) fn release(&mut self) {
+        self.is_busy = false;
+        if self.buffer.is_empty() {
+            self.buffer = BytesMut::new();
+        }
     }
 
     /// Bytes read and not handled.

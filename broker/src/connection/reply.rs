@@ -87,6 +87,9 @@ pub(crate) enum CloseReason {
     /// The handshake and the login have a deadline.
     #[error("the client has not finished its TLS handshake or its login in time")]
     NoLogin,
+    /// The same for a connection that only watches or probes the port.
+    #[error("the client has sent nothing")]
+    Silent,
     /// The rest of a frame does not come.
     #[error("the client has stopped in the middle of a request")]
     StalledFrame,

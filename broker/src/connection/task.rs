@@ -3,6 +3,7 @@
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
 
 use tokio::io::AsyncWrite;
 use tokio::task::coop;
@@ -17,6 +18,9 @@ use super::{CloseReason, Limits, Service};
 use crate::listener::Newcomer;
 use crate::session::Session;
 
+/// So long a connection keeps an empty buffer for its next request.
+const KEEPS_BUFFER: Duration = Duration::from_secs(1);
+
 /// One client connection.
 pub(crate) struct Connection<'a, S> {
     stream: Stream,
@@ -29,6 +33,7 @@ pub(crate) struct Connection<'a, S> {
     /// Until the client has logged in.
     newcomer: Option<Newcomer>,
     paused_until: Option<Instant>,
+    keeps_buffer_until: Option<Instant>,
     is_ended_by_client: bool,
     /// Why no further request is handled.
     closing: Option<CloseReason>,
@@ -53,6 +58,7 @@ impl<'a, S: Service> Connection<'a, S> {
             deadlines: Deadlines::new(limits.max_idle, log_in_by),
             newcomer,
             paused_until: None,
+            keeps_buffer_until: None,
             is_ended_by_client: false,
             closing: None,
         };
@@ -174,8 +180,14 @@ impl<'a, S: Service> Connection<'a, S> {
             for_reader: !self.replies.output.is_empty(),
             for_broker: is_paused || self.replies.has_pending() || self.input.waits_for_memory(),
         };
-        let next = self.deadlines.check(Instant::now(), waits)?;
-        Ok(self.paused_until.map_or(next, |until| until.min(next)))
+        let now = Instant::now();
+        let next = self.deadlines.check(now, waits)?;
+        if self.keeps_buffer_until.take_if(|until| *until <= now).is_some() {
+            self.input.frames.release();
+        } else if self.input.frames.is_busy() {
+            self.keeps_buffer_until.get_or_insert(now + KEEPS_BUFFER);
+        }
+        Ok([self.paused_until, self.keeps_buffer_until].into_iter().flatten().fold(next, Ord::min))
     }
 
     /// Writes what the socket takes at once: what was answered before a bad frame still belongs to the client.

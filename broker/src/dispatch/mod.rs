@@ -75,13 +75,21 @@ fn receive(
         return Err(call.not_served());
     }
     let is_undecided = api.needs_rights() && !broker.authorization.can_decide(call.identity);
-    if !waits && !forwards && !is_undecided {
+    let unconfirmed = if api.is_among_nodes() && !forwards {
+        None
+    } else {
+        crate::login::unconfirmed(broker, session)
+    };
+    if !waits && !forwards && !is_undecided && unconfirmed.is_none() {
         return api.handle(call);
     }
     let (broker, ctx) = (Arc::clone(broker), call.context());
     Ok(Reply::Exclusive(Box::pin(async move {
         if waits || forwards {
             broker.lifecycle.serving().await;
+        }
+        if let Some(confirmed) = unconfirmed {
+            confirmed.await?;
         }
         if forwards {
             return forward::forward(&broker, &ctx, frame).await;
@@ -118,6 +126,10 @@ pub(crate) async fn answer_forwarded(
     let call = Call::read(broker, identity, frame.clone())?;
     if !call.api()?.is_forwarded() {
         return Err(call.not_served());
+    }
+    // The sender asks again. A wait here would hold up all that it forwards.
+    if call.api()?.needs_rights() && !broker.authorization.can_decide(identity) {
+        return Err(CloseReason::AclsNotKnown);
     }
     let framed = frame::join(answer_frame_here(broker, identity, frame).await?)?;
     Ok(framed.slice(frame::LENGTH_BYTES.min(framed.len())..))

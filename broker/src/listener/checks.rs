@@ -90,6 +90,8 @@ mod tests {
     fn plain_listeners_are_used_only_on_request() {
         assert_eq!(layout("", BOTH), Ok(None));
         assert_eq!(layout(KAFKAS, BOTH), Ok(None));
+        assert_eq!(layout("listeners=INTERNAL://:9092", BOTH), Ok(None));
+        assert!(layout("listeners=INTERNAL://:9092 ssl.keystore.type=PEM", BOTH).is_err());
         let asked = layout(&format!("{KAFKAS} plaintext.listeners.enable=true"), BOTH);
         assert_eq!(asked.unwrap().unwrap().listeners.len(), 2);
         let alone = layout("security.inter.broker.protocol=SSL", BOTH).unwrap().unwrap();

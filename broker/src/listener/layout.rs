@@ -48,6 +48,10 @@ impl Layout {
         roles: Roles,
     ) -> Result<Option<Self>, String> {
         let text = |key: &str| properties.get(key).map_or("", |value| value.trim());
+        let is_asked_for = text(PLAINTEXT_LISTENERS).eq_ignore_ascii_case("true");
+        if !is_asked_for && !speak_of_protection(properties) {
+            return Ok(None);
+        }
         let inter_broker = [text(INTER_BROKER_NAME), text(INTER_BROKER_PROTOCOL)];
         let named = inter_broker.into_iter().find(|name| !name.is_empty());
         let controllers: Vec<String> = syntax::names(text("controller.listener.names")).collect();
@@ -57,7 +61,7 @@ impl Layout {
         }
         layout.protocols = layout.protocols_of(text("listeners"), text(MAP))?;
         let is_plain = layout.protocols.values().all(|of| *of == SecurityProtocol::Plaintext);
-        if is_plain && !text(PLAINTEXT_LISTENERS).eq_ignore_ascii_case("true") {
+        if is_plain && !is_asked_for {
             return Ok(None);
         }
         if inter_broker.iter().all(|name| !name.is_empty()) {
@@ -113,4 +117,14 @@ impl Layout {
     pub(super) fn is_of_controllers(&self, name: &str) -> bool {
         self.controllers.iter().any(|of| of == name)
     }
+}
+
+/// Whether a key, or a value that names listeners or protocols, has SSL or SASL in it. If so, a name without a protocol may be a slip.
+fn speak_of_protection(properties: &BTreeMap<String, String>) -> bool {
+    let keys =
+        ["listeners", "controller.listener.names", MAP, INTER_BROKER_NAME, INTER_BROKER_PROTOCOL];
+    let texts = properties.keys().chain(keys.iter().filter_map(|key| properties.get(*key)));
+    texts
+        .map(|text| text.to_ascii_lowercase())
+        .any(|text| text.contains("ssl") || text.contains("sasl"))
 }

@@ -112,6 +112,12 @@ impl Opener<'_> {
         let properties = properties_of(properties, name, protocol);
         let acceptor = protocol.has_tls().then(|| Acceptor::new(&properties)).transpose();
         let acceptor = acceptor.map_err(|error| fault(format!("listener {name}: {error}")))?;
+        if protocol.has_sasl() && acceptor.as_ref().is_some_and(Acceptor::allows_plaintext) {
+            return Err(fault(format!(
+                "listener {name}: ssl.allow.plaintext would serve clients without a login: set it only for listeners without SASL, by listener.name.<name>.ssl.allow.plaintext"
+            ))
+            .into());
+        }
         let listener = Listener {
             name: Str::copy(name),
             protocol,

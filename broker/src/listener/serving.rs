@@ -67,6 +67,11 @@ impl<S: Service> Serving<S> {
         }
         // Responses are whole when they are written: waiting for more to send would only delay them.
         socket.set_nodelay(true)?;
+        if let Some(deadline) = deadline {
+            timeout_at(deadline, socket.peek(&mut [0]))
+                .await
+                .map_err(|_| CloseReason::Silent)??;
+        }
         let mut identity = Identity::anonymous(self.name.clone(), self.protocol, peer);
         let Some(acceptor) = &self.acceptor else {
             return Ok((socket.into(), Session::new(identity)));

@@ -48,7 +48,9 @@ impl<'a> Known<'a> {
             return None;
         }
         let image = self.broker.image();
-        let stored = image.credentials();
+        let written = self.broker.logins.written.get();
+        let newer = written.filter(|(_, end)| !self.is_current && image.offset() < *end);
+        let stored = newer.map_or(&**image.credentials(), |(credentials, _)| credentials);
         let initial = || {
             let initial = self.broker.logins.initial_credentials(&self.broker.cluster_id);
             let found = initial.iter().find(|(user, of, _)| user == name && *of == hash);
@@ -61,6 +63,7 @@ impl<'a> Known<'a> {
         });
         let credential = credential.or_else(|| own.clone())?;
         let previous = stored.get(&format!("{name}{PREVIOUS}"), hash).cloned();
+        let previous = previous.filter(|previous| previous.is_salted_like(&credential));
         let others = previous.into_iter().chain(own).collect();
         Some(ScramAccount { credential, others, proved: Proved::user(name) })
     }

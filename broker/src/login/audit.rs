@@ -17,8 +17,9 @@ pub(super) fn succeeded(broker: &Broker, of: &Identity, by: Option<Mechanism>, p
 pub(super) fn failed(broker: &Broker, of: &Identity, by: Option<Mechanism>, refusal: &Refusal) {
     let mechanism = by.map_or("none", Mechanism::name);
     broker.metrics.login(&of.listener, mechanism, "failure");
+    let Some(left_out) = broker.logins.failures.admit(broker.clock.monotonic_ms()) else { return };
     tracing::info!(
         target: "audit", user = ?refusal.user, peer = %of.peer, listener = %of.listener, mechanism,
-        cause = ?refusal.cause, "login failed"
+        cause = ?refusal.cause, left_out = Some(left_out).filter(|count| *count > 0), "login failed"
     );
 }

@@ -35,6 +35,10 @@ async fn add_initial_users(broker: &Broker) {
         }
         sleep(RETRY).await;
     }
+    let image = broker.image();
+    for (user, ..) in users.iter().filter(|of| image.credentials().get(&of.0, of.1).is_none()) {
+        tracing::warn!(?user, "--add-scram adds users once in a cluster's life, so not this one");
+    }
 }
 
 async fn remove_tokens(broker: &Broker) {

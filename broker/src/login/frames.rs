@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use protocol::messages::{
     ApiVersionsResponse, SaslAuthenticateRequest, SaslHandshakeRequest, SaslHandshakeResponse,
 };
@@ -12,7 +13,7 @@ use security::sasl::Refusal;
 
 use super::accounts::Known;
 use super::machine::{Framing, Route};
-use super::turn::{FAILED, Turn};
+use super::turn::{FAILED, NOT_YET, Turn};
 use super::wire::{Head, read};
 use super::{audit, is_current};
 use crate::connection::{CloseReason, Reply};
@@ -59,6 +60,19 @@ pub(crate) fn intercept(
         }
     };
     Some(reply.unwrap_or_else(Reply::Close))
+}
+
+/// If the login rests on metadata that may be old: waits until this node has caught up, and checks it again.
+pub(crate) fn unconfirmed(
+    broker: &Arc<Broker>,
+    session: &Session,
+) -> Option<BoxFuture<'static, Result<(), CloseReason>>> {
+    let login = Arc::clone(session.login().filter(|login| login.lock().unconfirmed.is_some())?);
+    let turn = Turn { broker: Arc::clone(broker), login, identity: Arc::clone(session.identity()) };
+    Some(Box::pin(async move {
+        let has_caught_up = turn.broker.authorization.wait_to_catch_up().await;
+        if has_caught_up { confirm(&turn) } else { Err(CloseReason::Login(NOT_YET)) }
+    }))
 }
 
 /// A login by metadata that may have been old is checked once more when this node has caught up.

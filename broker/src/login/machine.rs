@@ -7,6 +7,8 @@ use super::accounts::Unconfirmed;
 
 /// A client logs in again (KIP-368) at most this often.
 const MIN_RENEWAL_INTERVAL_MS: u64 = 1000;
+/// And takes at most so long for it: an exchange keeps the credential that it began with.
+const MAX_RENEWAL_MS: u64 = 30_000;
 
 #[derive(Debug, Default)]
 pub(crate) struct Login {
@@ -112,6 +114,11 @@ impl Login {
             (Phase::New | Phase::HasVersions, _) => Route::Close(
                 "a request came before the SASL handshake: check the client's security.protocol",
             ),
+            (Phase::Exchange(..), _)
+                if self.renewed_ms.is_some_and(|at| monotonic_ms > at + MAX_RENEWAL_MS) =>
+            {
+                Route::Close("the client has not finished its new login in time")
+            }
             (Phase::Exchange(_, Framing::Raw), _) => Route::Message(Framing::Raw),
             (Phase::Exchange(..), Some(ApiKey::SaslAuthenticate)) => {
                 Route::Message(Framing::Requests)

@@ -31,14 +31,16 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use protocol::Str;
+use quorum::image::CredentialsImage;
 use security::sasl::scram::{Credential, Hash, InitialUser};
 use security::token::TokenKey;
 
-pub(crate) use frames::intercept;
+pub(crate) use frames::{intercept, unconfirmed};
 pub(crate) use machine::Login;
 pub(crate) use password::is_password_of;
 use settings::{ListenerLogin, Settings};
 
+use crate::authorization::Denials;
 use crate::config::{Configs, PropertiesError};
 use crate::context::Broker;
 use crate::listener::Listeners;
@@ -54,6 +56,10 @@ pub(crate) struct Logins {
     listeners: BTreeMap<Str, ListenerLogin>,
     initial_users: Vec<InitialUser>,
     initial_credentials: OnceLock<Vec<(String, Hash, Credential)>>,
+    /// The credentials in this node's metadata log at its start, and the offset at which that log ended.
+    written: OnceLock<(CredentialsImage, u64)>,
+    /// Limits how many failed logins are logged.
+    failures: Denials,
     /// Without it there are no delegation tokens.
     pub(crate) token_key: Option<TokenKey>,
 }
@@ -81,8 +87,15 @@ impl Logins {
             listeners: logins,
             initial_users,
             initial_credentials: OnceLock::new(),
+            written: OnceLock::new(),
+            failures: Denials::default(),
             token_key,
         })
+    }
+
+    /// Takes what the metadata log has at the start. It is used until the image has come as far.
+    pub(crate) fn start_with(&self, written: (CredentialsImage, u64)) {
+        self.written.get_or_init(|| written);
     }
 
     /// Whether a listener has SASL.

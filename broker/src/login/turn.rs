@@ -20,7 +20,7 @@ use crate::session::{Identity, Session};
 
 pub(super) const FAILED: &str = "the login has failed";
 /// A client whose connection ends without an answer tries again; one that is refused gives up.
-const NOT_YET: &str = "the login cannot be checked yet";
+pub(super) const NOT_YET: &str = "the login cannot be checked yet";
 
 pub(super) struct Turn {
     pub(super) broker: Arc<Broker>,

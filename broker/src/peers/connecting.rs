@@ -4,12 +4,15 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use protocol::frame;
+use protocol::messages::ApiVersionsRequest;
 use quorum::places::Address;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
-use transport::{ClientSecurity, ConnectError, Secured};
+use transport::{ClientSecurity, ConnectError, Secured, Stream};
 
-use super::{PeerError, PeerSettings};
+use super::{LinkSecurity, PeerError, PeerSettings};
 
 /// Nothing says that a machine is gone: so long after one place the next one is tried as well.
 const HEAD_START: Duration = Duration::from_millis(250);
@@ -53,26 +56,45 @@ pub(super) async fn connect_to_any(
 }
 
 async fn attempt(place: Address, settings: PeerSettings) -> (Address, io::Result<Secured>) {
-    let secured = connect_securely(&place, &settings).await;
+    let secured = connect_securely(&place, &settings.security, settings.connect_timeout).await;
     (place, secured)
 }
 
-async fn connect_securely(place: &Address, settings: &PeerSettings) -> io::Result<Secured> {
-    let security =
-        settings.security.client.as_ref().map_err(|why| io::Error::other(why.clone()))?;
-    let socket = connect(place, settings.connect_timeout).await?;
-    let secured = tokio::time::timeout(SECURE_TIMEOUT, security.secure(socket, &place.0)).await;
-    let error = match secured {
+async fn connect_securely(
+    place: &Address,
+    link: &LinkSecurity,
+    connect_timeout: Duration,
+) -> io::Result<Secured> {
+    let security = link.client.as_ref().map_err(|why| io::Error::other(why.clone()))?;
+    let socket = connect(place, connect_timeout).await?;
+    let securing = async {
+        let mut secured = security.secure(socket, &place.0).await?;
+        if link.falls_back {
+            ask_for_versions(&mut secured.stream).await?;
+        }
+        Ok::<_, ConnectError>(secured)
+    };
+    let error = match tokio::time::timeout(SECURE_TIMEOUT, securing).await {
         Ok(Ok(secured)) => return Ok(secured),
         Ok(Err(error)) => error,
         Err(_) => ConnectError::Io(io::ErrorKind::TimedOut.into()),
     };
     report_refusal(place, &error);
-    if !settings.security.falls_back {
+    if !link.falls_back {
         return Err(io::Error::other(error));
     }
-    let socket = connect(place, settings.connect_timeout).await?;
+    let socket = connect(place, connect_timeout).await?;
     ClientSecurity::default().secure(socket, &place.0).await.map_err(io::Error::other)
+}
+
+/// With TLS 1.3 only the first read says that this node's certificate was refused.
+async fn ask_for_versions(stream: &mut Stream) -> io::Result<()> {
+    let request = frame::encode_request(0, None, 0, &ApiVersionsRequest::default());
+    stream.write_all(&request.map_err(io::Error::other)?).await?;
+    stream.flush().await?;
+    let len = u64::from(stream.read_u32().await?);
+    let read = tokio::io::copy(&mut stream.take(len), &mut tokio::io::sink()).await?;
+    if read == len { Ok(()) } else { Err(io::ErrorKind::UnexpectedEof.into()) }
 }
 
 /// Warns if a certificate or a login was refused. Every link tries again and again, so not each time.
@@ -92,4 +114,30 @@ async fn connect((host, port): &Address, timeout: Duration) -> io::Result<TcpStr
         .map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
     stream.set_nodelay(true)?;
     Ok(stream)
+}
+
+#[cfg(test)]
+mod tests {
+    use broker_testing::certificates::{Authority, with};
+    use tokio::net::TcpListener;
+    use transport::SecurityProtocol;
+    use transport::tls::Acceptor;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_link_whose_certificate_is_refused_falls_back() {
+        let ours = Authority::new("ours");
+        let keys = [("ssl.client.auth", "required"), ("ssl.allow.plaintext", "true")];
+        let acceptor = Acceptor::new(&with(ours.server("a").inline(), &keys)).unwrap();
+        let foreign = with(Authority::new("theirs").client("b").trusting(&ours).inline(), &keys);
+        let link = LinkSecurity::new(("SSL", SecurityProtocol::Ssl), &foreign, "");
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let place = ("127.0.0.1".to_owned(), listener.local_addr().unwrap().port());
+        let refusing = async { acceptor.accept(listener.accept().await.unwrap().0).await };
+        let both =
+            async { tokio::join!(refusing, connect_securely(&place, &link, SECURE_TIMEOUT)) };
+        let (refused, secured) = tokio::time::timeout(6 * SECURE_TIMEOUT, both).await.unwrap();
+        assert!(refused.is_err() && secured.unwrap().stream.as_plain().is_some());
+    }
 }

@@ -32,7 +32,10 @@ impl LinkSecurity {
         };
         let allows = listener.get("ssl.allow.plaintext");
         let allows = allows.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
-        Self { client: client.map_err(refusal), falls_back: allows && protocol.has_tls() }
+        Self {
+            client: client.map_err(refusal),
+            falls_back: allows && protocol == SecurityProtocol::Ssl,
+        }
     }
 }
 

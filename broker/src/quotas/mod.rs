@@ -20,6 +20,7 @@ use security::acl::{CLUSTER, Operation, ResourceType};
 use security::quota::{Bucket, Kind, Meters, Quota, Quotas, Rate, Windows};
 
 use crate::config::Configs;
+use crate::connection::Service;
 use crate::context::{Broker, RequestContext};
 use crate::session::Proof;
 
@@ -138,8 +139,7 @@ pub(crate) fn quota_of<'a>(
 /// Counts a new connection. If its address is above its quota, gives the time after which the connection is to be closed unserved:
 /// closing it at once would bring the next attempt at once.
 pub(crate) fn connection_refusal(broker: &Broker, ip: IpAddr) -> Option<Duration> {
-    let quota =
-        broker.image().quotas().all().of_address(ip).filter(|_| !broker.peers.is_node(ip))?;
+    let quota = broker.image().quotas().all().of_address(ip).filter(|_| !broker.is_node(ip))?;
     let (windows, now_ms) = (broker.usage.windows, broker.clock.monotonic_ms());
     let mut meters = broker.usage.connected.lock();
     let delay_ms = meters.of(quota.owner, now_ms).take(1.0, quota.limit, windows, now_ms).err()?;

@@ -23,6 +23,8 @@ pub(crate) fn metered(
     if !broker.image.has_client_quotas() {
         return answer(session, frame);
     }
+    // The first request after a login is the user's, too.
+    session.take_up_login();
     let Some(request) = Metered::of(broker, session, &frame) else { return answer(session, frame) };
     let begun = Instant::now();
     let reply = answer(session, frame);
@@ -31,7 +33,7 @@ pub(crate) fn metered(
         Reply::Now(response) => Reply::Now(request.finish(worked, response)),
         // As in Kafka, only its bytes delay a produce request with acks=0.
         Reply::Nothing => {
-            request.pause(request.count_bytes());
+            request.pause(request.bytes_delay_ms);
             Reply::Nothing
         }
         // The pause begins now: further produce requests would be handled while this one waits for its commit.
@@ -61,12 +63,19 @@ pub(crate) fn metered(
     }
 }
 
+/// Counts the bytes of a produce request, and gives the delay.
+fn count_produced(broker: &Broker, ctx: &RequestContext, bytes: usize) -> u64 {
+    let quota = quota_of(broker, broker.image().quotas().all(), ctx, Kind::Produce);
+    quota.map_or(0, |quota| broker.usage.produce(quota, bytes, broker.clock.monotonic_ms()))
+}
+
 /// A request that is counted.
 struct Metered {
     broker: Arc<Broker>,
     ctx: RequestContext,
     key: ApiKey,
-    bytes: usize,
+    /// What its bytes have earned. They are counted at once: the client may not wait for the response.
+    bytes_delay_ms: u64,
 }
 
 impl Metered {
@@ -81,7 +90,9 @@ impl Metered {
             correlation_id: header.correlation_id,
             api_version: header.api_version,
         };
-        Some(Self { broker: Arc::clone(broker), ctx, key, bytes: frame.len() })
+        let bytes_delay_ms =
+            if key == ApiKey::Produce { count_produced(broker, &ctx, frame.len()) } else { 0 };
+        Some(Self { broker: Arc::clone(broker), ctx, key, bytes_delay_ms })
     }
 
     /// Counts the request, and pauses the connection for that or for the throttle time that the handler has answered.
@@ -92,23 +103,13 @@ impl Metered {
         if delay_ms > answered_ms { self.stamp(response, delay_ms) } else { response }
     }
 
-    /// Counts time and bytes, and gives the longer delay.
+    /// Counts the time, and gives the longer of its delay and that of the bytes.
     fn count(&self, worked: Duration) -> u64 {
         let broker = &*self.broker;
         let quota = quota_of(broker, broker.image().quotas().all(), &self.ctx, Kind::Request);
         let delay_ms =
             quota.map(|quota| broker.usage.work(quota, worked, broker.clock.monotonic_ms()));
-        delay_ms.unwrap_or(0).max(self.count_bytes())
-    }
-
-    fn count_bytes(&self) -> u64 {
-        if self.key != ApiKey::Produce {
-            return 0;
-        }
-        let broker = &*self.broker;
-        let quota = quota_of(broker, broker.image().quotas().all(), &self.ctx, Kind::Produce);
-        quota
-            .map_or(0, |quota| broker.usage.produce(quota, self.bytes, broker.clock.monotonic_ms()))
+        delay_ms.unwrap_or(0).max(self.bytes_delay_ms)
     }
 
     fn pause(&self, delay_ms: u64) {

@@ -94,6 +94,11 @@ impl Broker {
         let background = (tasks.clone(), shutdown.clone());
         let mut servers = bootstrap::servers(&configs)?;
         if bootstrap::are_only_this_node(&servers, &listeners) {
+            if !servers.is_empty() {
+                tracing::warn!(
+                    "controller.quorum.bootstrap.servers names only this node, which therefore begins a cluster if its disk is empty: if there are other nodes, name them too"
+                );
+            }
             servers.clear();
         }
         roles.check(config.node_id, &voters, !servers.is_empty())?;

@@ -262,6 +262,7 @@ impl Parts {
             (Arc::new(TableSchema::new(Arc::clone(&self.configs))), node::Limits::default());
         let founding = self.beginning.founding();
         let node = QuorumNode::open_as(founding, config, schema, disk, &dir, now_ms, limits)?;
+        self.logins.start_with(node.credentials());
         let known = node.addresses();
         let has_contacts = !self.servers.is_empty() || known.keys().any(|id| *id != node_id);
         if node.voters().is_empty() && self.voters.is_only(node_id) && !has_contacts {

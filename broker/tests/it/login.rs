@@ -9,16 +9,18 @@ use std::path::Path;
 use std::time::Duration;
 
 use broker::{Broker, BrokerConfig, BrokerHandle};
+use broker_testing::certificates::Authority;
+use protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use protocol::messages::{
-    ApiVersionsRequest, MetadataRequest, SaslAuthenticateRequest, SaslAuthenticateResponse,
-    SaslHandshakeRequest,
+    AlterClientQuotasRequest, ApiVersionsRequest, MetadataRequest, SaslAuthenticateRequest,
+    SaslAuthenticateResponse, SaslHandshakeRequest,
 };
 use protocol::{ErrorCode, Str};
 use security::sasl::ClientExchange;
 use security::sasl::scram::Hash;
 use tempfile::TempDir;
 
-use crate::wire::Conn;
+use crate::wire::{Conn, batch, produce_request};
 
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required user_alice=a-pw user_bob=b-pw;";
 
@@ -149,6 +151,39 @@ async fn a_session_is_renewed_by_the_same_user_or_ends() {
         let other = exchange(&mut conn, "PLAIN", ClientExchange::plain("bob", "b-pw")).await;
         assert_eq!(ErrorCode(other.error_code), ErrorCode::SASL_AUTHENTICATION_FAILED);
         assert!(!is_served(&mut conn).await);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn the_first_request_after_a_login_counts_for_the_user() {
+    in_time(async {
+        let dir = TempDir::new().unwrap();
+        let broker = Broker::start(config(dir.path())).await.unwrap();
+        let entity =
+            vec![EntityData { entity_type: "user".into(), entity_name: Some("alice".into()) }];
+        let ops = vec![OpData { key: "producer_byte_rate".into(), value: 1.0, remove: false }];
+        let entries = vec![EntryData { entity, ops }];
+        let request = AlterClientQuotasRequest { entries, validate_only: false };
+        let set = Conn::to(broker.addr()).await.call(1, &request).await;
+        assert_eq!(set.entries[0].error_code, 0);
+        let produce = produce_request("t", 1, batch(&[&"x".repeat(3000)]));
+        let mut alice = plain(&broker, "alice", "a-pw").await;
+        assert!(alice.call(9, &produce).await.throttle_time_ms > 0);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_listener_with_sasl_does_not_allow_plain_text() {
+    in_time(async {
+        let dir = TempDir::new().unwrap();
+        let mut config = config(dir.path())
+            .with("listener.security.protocol.map", "INSIDE:PLAINTEXT,OUTSIDE:SASL_SSL")
+            .with("ssl.allow.plaintext", "true");
+        config.properties.extend(Authority::new("ours").server("broker").inline());
+        let error = Broker::start(config).await.err().unwrap();
+        assert!(format!("{error:?}").contains("OUTSIDE: ssl.allow.plaintext"), "{error:?}");
     })
     .await;
 }

@@ -52,6 +52,15 @@ impl CredentialsImage {
         Table::Credentials.set(INITIAL_USERS.to_owned(), &true)
     }
 
+    /// Takes up a record if it is about credentials.
+    pub(crate) fn follow(&mut self, record: &MetadataRecord) {
+        if let MetadataRecord::Config { resource, key, value } = record
+            && matches!(Table::of(resource), Some(Table::Credentials))
+        {
+            self.apply(key, value.as_deref());
+        }
+    }
+
     /// Takes up a row, or its removal.
     pub(super) fn apply(&mut self, key: &str, value: Option<&str>) {
         if key == INITIAL_USERS {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use crate::image::{ApplyError, MetadataImage};
+use crate::image::{ApplyError, CredentialsImage, MetadataImage};
 use crate::log::Frame;
 use crate::record::MetadataRecord;
 
@@ -34,6 +34,15 @@ impl Images {
             }
         }
         addresses
+    }
+
+    /// The credentials as far as is written here, committed or not, and the offset at which that ends.
+    pub(super) fn credentials(&self) -> (CredentialsImage, u64) {
+        let mut credentials = CredentialsImage::clone(self.committed.credentials());
+        for record in self.tail() {
+            credentials.follow(record);
+        }
+        (credentials, self.tail.back().map_or(self.committed.offset(), Frame::end_offset))
     }
 
     /// Records that are written and not committed.

@@ -46,7 +46,7 @@ use state_file::SavedState;
 
 use crate::controller::{ConfigSchema, Controller, ControllerSettings, Entropy};
 use crate::identity::FolderVersion;
-use crate::image::MetadataImage;
+use crate::image::{CredentialsImage, MetadataImage};
 use crate::log::{LogError, MetadataLog};
 use crate::raft::{Answer, Effect, Fetched, Raft, Request, Response, VoterSet};
 
@@ -132,6 +132,12 @@ impl QuorumNode {
     /// the others after a restart it is better than nothing: the first voters may all be gone.
     pub fn addresses(&self) -> BTreeMap<i32, (String, u16)> {
         self.images.addresses()
+    }
+
+    /// Users' credentials as far as is written in this node's log, and the offset at which that ends. After a restart only the
+    /// snapshot is known to be committed, and nodes must log in to each other before they learn more.
+    pub fn credentials(&self) -> (CredentialsImage, u64) {
+        self.images.credentials()
     }
 
     /// More nodes of the cluster, which may know who leads: asked while no leader is known.

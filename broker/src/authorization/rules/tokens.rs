@@ -1,4 +1,4 @@
-//! Delegation tokens. Everybody with credentials has a right to tokens of their own, which the handlers check also without an authorizer.
+//! Delegation tokens. Everybody with credentials has a right to tokens of their own; without an authorizer, also to those of others.
 
 use protocol::messages::{
     CreateDelegationTokenRequest, CreateDelegationTokenResponse, DescribeDelegationTokenRequest,
@@ -25,7 +25,7 @@ pub(crate) fn create(
         access.log_change(format_args!("a token of {owner}"));
         Ok(())
     });
-    Verdict::whole(right, |code| refused(code, &owner, requester))
+    Verdict::whole(right, |code| refused(code, &owner))
 }
 
 /// A client sees the tokens that name it, and those on which or on whose owner it has a right.

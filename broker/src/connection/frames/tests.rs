@@ -65,6 +65,22 @@ fn the_second_large_frame_takes_two_reads_and_silence_takes_no_buffer() {
     }
     assert_eq!(sizes, [MIN_READ_BYTES, frame.len() + SLACK_BYTES]);
     let (mut silent, _other_end) = tokio::io::duplex(1);
+    frames.release();
     read(&mut frames, &mut silent);
     assert_eq!(frames.buffer.capacity(), 0);
+}
+
+#[test]
+fn a_busy_connection_keeps_its_buffer() {
+    let (mut frames, frame) = (Frames::new(usize::MAX), framed(500));
+    let (mut silent, _other_end) = tokio::io::duplex(1);
+    let mut first = None;
+    for _ in 0..20 {
+        read(&mut frames, &mut &frame[..]);
+        let at = frames.next().unwrap().unwrap().as_ptr().addr();
+        let first = *first.get_or_insert(at);
+        assert!((first..first + MIN_READ_BYTES).contains(&at));
+        read(&mut frames, &mut silent);
+        assert!(frames.buffer.capacity() > 0);
+    }
 }

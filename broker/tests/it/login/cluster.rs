@@ -1,42 +1,111 @@
-//! Nodes that log in to each other by SCRAM.
+//! Nodes that log in to each other by SCRAM, each as a user of its own.
 
-use protocol::messages::CreateDelegationTokenRequest;
+use std::net::SocketAddr;
+
+use protocol::frame::decode_response;
+use protocol::messages::alter_user_scram_credentials_request::ScramCredentialDeletion;
+use protocol::messages::{
+    AlterUserScramCredentialsRequest, CreateDelegationTokenRequest,
+    DescribeUserScramCredentialsRequest,
+};
 
 use super::*;
 use crate::support::own_addresses;
 
+const USERS: [&str; 4] = ["node0", "node1", "node2", "admin"];
+
+struct Nodes {
+    addrs: Vec<SocketAddr>,
+    dirs: [TempDir; 3],
+}
+
+impl Nodes {
+    /// With `--add-scram` for `users`.
+    async fn start(&self, id: usize, users: &[&str]) -> BrokerHandle {
+        let module = "org.apache.kafka.common.security.scram.ScramLoginModule";
+        let jaas = format!("{module} required username=node{id} password=pw;");
+        let voters = self.addrs.iter().enumerate().map(|(id, addr)| format!("{id}@{addr}"));
+        let users = users.iter().map(|user| format!("SCRAM-SHA-256=[name={user},password=pw]"));
+        let config = BrokerConfig::local(self.dirs[id].path())
+            .with("controller.quorum.voters", &voters.collect::<Vec<_>>().join(","))
+            .with("listeners", &format!("SASL_PLAINTEXT://{}", self.addrs[id]))
+            .with("security.inter.broker.protocol", "SASL_PLAINTEXT")
+            .with("sasl.enabled.mechanisms", "SCRAM-SHA-256")
+            .with("sasl.mechanism.inter.broker.protocol", "SCRAM-SHA-256")
+            .with("listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config", &jaas)
+            .with("sasl.scram.initial.users", &users.collect::<Vec<_>>().join(";"))
+            .with("broker.session.timeout.ms", "2000")
+            .with("broker.heartbeat.interval.ms", "200")
+            .with("delegation.token.secret.key", "key");
+        let (cluster_id, listen) = (Some("scram".to_owned()), self.addrs[id]);
+        let config = BrokerConfig { node_id: id as i32, cluster_id, listen, ..config };
+        Broker::start(config).await.unwrap()
+    }
+}
+
+/// `None` if the connection is closed: so a node that has not caught up refuses.
+async fn log_in(broker: &BrokerHandle, user: &str) -> Option<Conn> {
+    let mut conn = Conn::to(broker.addr()).await;
+    assert_eq!(conn.call(1, &handshake("SCRAM-SHA-256")).await.error_code, 0);
+    let mut client = ClientExchange::scram(Hash::Sha256, user, "pw", false, "nonce");
+    let mut last = SaslAuthenticateResponse::default();
+    while let Some(message) = client.step(&last.auth_bytes).unwrap() {
+        conn.send(2, &SaslAuthenticateRequest { auth_bytes: message.into() }).await;
+        last = decode_response::<SaslAuthenticateRequest>(conn.frame().await?, 2).unwrap().1;
+    }
+    Some(conn)
+}
+
+async fn count_users(conn: &mut Conn) -> usize {
+    tokio::time::sleep(Duration::from_millis(20)).await;
+    conn.call(0, &DescribeUserScramCredentialsRequest { users: None }).await.results.len()
+}
+
+/// Begins the cluster, removes `admin` while node 2 is away, and stops the others.
+async fn remove_admin(nodes: &Nodes) {
+    let start = |id| nodes.start(id, &USERS);
+    let [first, second, third] = [start(0).await, start(1).await, start(2).await];
+    for broker in [&first, &second, &third] {
+        broker.ready().await.unwrap();
+        let mut conn = log_in(broker, "admin").await.unwrap();
+        while count_users(&mut conn).await < USERS.len() {}
+        // Two of the three pass it on.
+        let token = conn.call(3, &CreateDelegationTokenRequest::default()).await;
+        assert_eq!((token.error_code, &*token.principal_name), (0, "admin"));
+    }
+    third.abort().await;
+    let mut conn = log_in(&first, "node0").await.unwrap();
+    let deletions = vec![ScramCredentialDeletion { name: "admin".into(), mechanism: 1 }];
+    let request = AlterUserScramCredentialsRequest { deletions, upsertions: Vec::new() };
+    while count_users(&mut conn).await == USERS.len() {
+        conn.call(0, &request).await;
+    }
+    first.abort().await;
+    second.abort().await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cluster_with_scram_between_its_nodes_begins_and_starts_again() {
+async fn a_cluster_with_scram_starts_again_and_a_removed_user_stays_out() {
     in_time(async {
-        let (addrs, dirs) = (own_addresses(2), [(); 2].map(|()| TempDir::new().unwrap()));
-        let jaas = "org.apache.kafka.common.security.scram.ScramLoginModule required username=node password=pw;";
-        let config = |id: usize| {
-            let config = BrokerConfig::local(dirs[id].path())
-                .with("controller.quorum.voters", &format!("0@{},1@{}", addrs[0], addrs[1]))
-                .with("listeners", &format!("SASL_PLAINTEXT://{}", addrs[id]))
-                .with("security.inter.broker.protocol", "SASL_PLAINTEXT")
-                .with("sasl.enabled.mechanisms", "SCRAM-SHA-256")
-                .with("sasl.mechanism.inter.broker.protocol", "SCRAM-SHA-256")
-                .with("listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config", jaas)
-                .with("delegation.token.secret.key", "key");
-            let cluster_id = Some("scram".to_owned());
-            BrokerConfig { node_id: id as i32, cluster_id, listen: addrs[id], ..config }
-        };
-        // The second time only the metadata has the user.
-        for initial in ["SCRAM-SHA-256=[name=node,password=pw]", ""] {
-            let start = |id| Broker::start(config(id).with("sasl.scram.initial.users", initial));
-            let brokers = [start(0).await.unwrap(), start(1).await.unwrap()];
-            for broker in &brokers {
-                broker.ready().await.unwrap();
-                let mut conn = Conn::to(broker.addr()).await;
-                assert_eq!(scram(&mut conn, Hash::Sha256, "node", "pw").await.error_code, 0);
-                // One of the two passes it on to the other.
-                let token = conn.call(3, &CreateDelegationTokenRequest::default()).await;
-                assert_eq!((token.error_code, &*token.principal_name), (0, "node"));
-            }
-            for broker in brokers {
-                broker.abort().await;
-            }
+        let dirs = [(); 3].map(|()| TempDir::new().unwrap());
+        let nodes = Nodes { addrs: own_addresses(3), dirs };
+        remove_admin(&nodes).await;
+
+        let alone = nodes.start(0, &USERS).await;
+        assert!(log_in(&alone, "admin").await.is_none());
+        alone.abort().await;
+
+        // From here on only the metadata has the users. Node 2 does not know of the removal yet.
+        let behind = nodes.start(2, &[]).await;
+        let mut removed = log_in(&behind, "admin").await.unwrap();
+        removed.send(3, &CreateDelegationTokenRequest::default()).await;
+        let brokers = [behind, nodes.start(0, &[]).await, nodes.start(1, &[]).await];
+        assert!(removed.frame().await.is_none());
+        for broker in &brokers {
+            broker.ready().await.unwrap();
+        }
+        for broker in brokers {
+            broker.abort().await;
         }
     })
     .await;

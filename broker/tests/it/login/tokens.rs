@@ -91,3 +91,23 @@ async fn a_token_for_another_needs_a_right_and_an_expired_one_is_removed() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn versions_without_a_requester_are_answered() {
+    in_time(async {
+        let dir = TempDir::new().unwrap();
+        let broker = start(dir.path()).await;
+        let mut alice = plain(&broker, "alice", "a-pw").await;
+        for (version, requester) in [(1, ""), (2, ""), (3, "alice")] {
+            let request = CreateDelegationTokenRequest::default();
+            let token = alice.call(version, &request).await;
+            assert_eq!((token.error_code, &*token.token_requester_principal_name), (0, requester));
+            let all = alice.call(version, &DescribeDelegationTokenRequest { owners: None }).await;
+            assert_eq!(&*all.tokens[0].token_requester_principal_name, requester);
+            let refused = Conn::to(broker.addr()).await.call(version, &request).await;
+            let code = ErrorCode(refused.error_code);
+            assert_eq!(code, ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
+        }
+    })
+    .await;
+}
