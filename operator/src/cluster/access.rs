@@ -82,7 +82,7 @@ fn stage(identity: Option<&ConfigMap>) -> Option<Stage> {
     Identity::read(identity?)?.noted.security
 }
 
-fn is_tls(identity: Option<&ConfigMap>) -> bool {
+pub(super) fn is_tls(identity: Option<&ConfigMap>) -> bool {
     stage(identity).is_some_and(Stage::is_tls)
 }
 
@@ -94,19 +94,19 @@ impl Parts {
         cluster: (&str, &str),
     ) -> LiveBrokers<'a> {
         let parts = (self.sets.as_slice(), self.pods.as_slice(), self.identity.as_ref());
-        brokers(clients, cluster, parts, self.authority.as_ref())
+        brokers(clients, cluster, parts, (self.authority.as_ref(), is_tls(self.identity.as_ref())))
     }
 }
 
-/// The brokers of a cluster, given its name and namespace, and what there is of it.
+/// The brokers of a cluster, given its name and namespace, what there is of it, and how to log in.
 pub(super) fn brokers<'a>(
     (http, kafka): (&'a reqwest::Client, &'a KafkaClients),
     (name, namespace): (&str, &str),
     (sets, pods, identity): (&[StatefulSet], &[Pod], Option<&ConfigMap>),
-    authority: Option<&Authority>,
+    (authority, is_tls): (Option<&Authority>, bool),
 ) -> LiveBrokers<'a> {
     let address = names::bootstrap(name, namespace);
-    kafka.log_in(&address, authority, is_tls(identity));
+    kafka.log_in(&address, authority, is_tls);
     let host = |id: i32| (id, names::host(name, id, namespace));
     let ids = || sets.iter().filter_map(broker_id);
     let ready = |id: &i32| {

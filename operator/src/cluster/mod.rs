@@ -85,7 +85,8 @@ async fn reconcile(seen: &Cluster, ctx: &Context) -> Result<Outcome<ClusterStatu
         return Ok(Outcome::Found { verdict, status: live.status, again: Some(POLL) });
     }
     let random_id = protocol::Uuid::from_random(fastrand::u128(..)).to_string();
-    let mut wanted = match validate::validate(object, &live, &ctx.config.image, &random_id) {
+    let wanted = validate::validate(object, &live, &ctx.config.image, &random_id);
+    let mut wanted = match wanted.and_then(|wanted| security::check_upgrade(wanted, &live)) {
         Ok(wanted) => wanted,
         Err(verdict) => {
             // Its pods may start anew all the same, and their brokers wait for this.
@@ -126,7 +127,9 @@ async fn run_brokers(
     let parts = (live.sets.as_slice(), live.pods.as_slice(), live.identity.as_ref());
     let (cluster, authority) =
         ((&*wanted.name, &*wanted.namespace), certificates.authority.as_ref());
-    let brokers = access::brokers((&ctx.http, &ctx.kafka), cluster, parts, authority);
+    // Not as the identity ConfigMap says: there is none while a broker has yet to say the cluster's id.
+    let login = (authority, wanted.security.stage.is_tls());
+    let brokers = access::brokers((&ctx.http, &ctx.kafka), cluster, parts, login);
     limit::lift(ctx, wanted, live, &brokers).await?;
     let (change, has_advanced) = security::advance(ctx, (wanted, live), certificates).await?;
     let pass = if has_advanced {

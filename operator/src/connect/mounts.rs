@@ -1,5 +1,5 @@
 //! The Secrets and ConfigMaps that a Connect names in its annotations. The kubelet mounts them and the config provider `dir` reads them,
-//! so neither the operator nor a worker needs the right to read Secrets.
+//! so no worker needs the right to read Secrets.
 
 use std::collections::{BTreeMap, BTreeSet};
 

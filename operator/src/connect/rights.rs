@@ -1,10 +1,13 @@
 //! The rights of a Connect's workers on a protected cluster: their own, and those of their connectors.
 
+use std::collections::BTreeSet;
+
 use crds::Reason;
 use crds::connect::resource::Connect;
 use crds::connector::resource::Connector;
 use crds::user::AclOperation::{Create, DescribeConfigs, Read, Write};
 use crds::user::AclResourceType::{Group, Topic, TransactionalId};
+use kube::ResourceExt as _;
 
 use super::dereference::Live;
 use super::names;
@@ -23,17 +26,16 @@ pub(super) async fn of(
     live: &Live,
     ctx: &Context,
 ) -> Result<Result<Rights, Verdict>, ApiFailure> {
-    if wanted.login.is_none() {
-        return Ok(Ok(Rights::default()));
-    }
-    let (mut rights, mut problem) = (own(wanted), None);
+    let Some(login) = &wanted.login else { return Ok(Ok(Rights::default())) };
+    let (mut rights, mut problem, mut declared) = (own(wanted), None, BTreeSet::new());
     rights.add_access(object.spec.access.as_ref());
     api::each::<Connector>(&ctx.client, &wanted.namespace, |found| {
         let connector = found.clone().try_parse::<Connector>().ok();
         if let Some(connector) = connector.filter(|connector| runs_on(connector, object)) {
             let needs = Needs::of(&connector);
             rights.add(&needs.rights);
-            problem = problem.take().or_else(|| needs.problem(&connector, object));
+            problem = problem.take().or_else(|| needs.problem(&connector));
+            declared.insert(connector.name_any());
         }
     })
     .await?;
@@ -41,9 +43,19 @@ pub(super) async fn of(
     if let Some(problem) = problem.filter(|_| changes_over) {
         return Ok(Err(Verdict::stalled(Reason::InvalidSpec, problem)));
     }
+    // Once the cluster requires logins, no connector runs on workers without one.
+    if changes_over
+        && login.is_optional
+        && object.spec.access.is_none()
+        && let Some(verdict) = made_over_rest(wanted, live, ctx, &declared).await
+    {
+        return Ok(Err(verdict));
+    }
     let before = live.login.user.as_ref().map(worker::rights_of).unwrap_or_default();
-    if !rights.contains(&before) && !live.pods.is_empty() {
-        rights.add(&running(wanted, live, ctx).await.within(&before));
+    if !rights.contains(&before) {
+        // A right that is taken away does not come back, so all stay until a worker says what runs.
+        let running = running(wanted, live, ctx).await;
+        rights.add(running.map(|running| running.within(&before)).as_ref().unwrap_or(&before));
     }
     Ok(Ok(rights))
 }
@@ -67,14 +79,42 @@ fn own(wanted: &Wanted) -> Rights {
     rights
 }
 
+/// What to say if the workers have, or may have, a connector for which no object asks for rights.
+async fn made_over_rest(
+    wanted: &Wanted,
+    live: &Live,
+    ctx: &Context,
+    declared: &BTreeSet<String>,
+) -> Option<Verdict> {
+    let advice = "list the topics and groups of connectors that are made over REST in spec.access, or write access: {}";
+    match live.rest(ctx).connectors(&names::url(&wanted.name, &wanted.namespace)).await {
+        Ok(all) => {
+            let name = all.keys().find(|name| !declared.contains(*name))?;
+            let text = format!(
+                "connector {name} has no Connector, and would lose its topics when the workers log in: {advice}"
+            );
+            Some(Verdict::stalled(Reason::InvalidSpec, text))
+        }
+        Err(failure) => {
+            let text = format!(
+                "the workers begin to log in once they have named their connectors ({failure}); not to wait, {advice}"
+            );
+            Some(Verdict::working(Reason::EndpointNotReady, text))
+        }
+    }
+}
+
 /// What the operator's connectors need as they run now. One whose object was edited or deleted still commits its last offsets.
-async fn running(wanted: &Wanted, live: &Live, ctx: &Context) -> Rights {
+async fn running(wanted: &Wanted, live: &Live, ctx: &Context) -> Option<Rights> {
+    if live.pods.is_empty() {
+        return None;
+    }
     let url = names::url(&wanted.name, &wanted.namespace);
     let mut rights = Rights::default();
-    for (name, config) in live.rest(ctx).connectors(&url).await.unwrap_or_default() {
+    for (name, config) in live.rest(ctx).connectors(&url).await.ok()? {
         if is_marked(&config, &wanted.namespace, &wanted.name, &name) {
             rights.add(&Needs::of_config(&name, &config).rights);
         }
     }
-    rights
+    Some(rights)
 }

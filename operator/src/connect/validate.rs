@@ -80,6 +80,12 @@ pub(crate) fn validate(
     config.extend(spec.config.clone());
     mounts::add_provider(&mut config, &mounts);
     let login = live.login.login(live.set.as_ref());
+    if let Some(key) = spec.config.keys().find(|key| login.is_some() && undoes_login(key)) {
+        let text = format!(
+            "spec.config may not set {key} on a protected cluster: the operator sets it; take it away"
+        );
+        return Err(Verdict::stalled(Reason::InvalidSpec, text));
+    }
     let kept = live.login.image_source(live.set.as_ref());
     let image = Image::choose(spec.image.as_deref(), kept, default_image);
     let stays_alone = size::refusal(spec.replicas, &image.name, live);
@@ -102,6 +108,15 @@ pub(crate) fn validate(
         claims: live_claims(live.set.as_ref()),
         name,
     })
+}
+
+/// Whether a key would keep the workers from the brokers, or the operator from the workers: it wins over the file of their User.
+fn undoes_login(key: &str) -> bool {
+    let of_client = ["admin.", "consumer.", "producer."].iter().find_map(|c| key.strip_prefix(c));
+    matches!(
+        of_client.unwrap_or(key),
+        "rest.authentication" | "rest.super.users" | "security.protocol"
+    )
 }
 
 /// Topics of this group alone, with the broker's replication factor (-1), unless the spec says otherwise.

@@ -1,7 +1,6 @@
 //! A connector on a protected cluster is created or changed only when its workers have the rights that it needs.
 
 use crds::Reason;
-use crds::connect::resource::Connect;
 use crds::connector::resource::Connector;
 use kube::ResourceExt as _;
 
@@ -14,10 +13,10 @@ use crate::verdict::Verdict;
 const REFUSED: &str = "_AUTHORIZATION_FAILED";
 
 /// Why the connector's configuration cannot be sent yet.
-pub(super) fn waits(object: &Connector, connect: &Connect, found: &Found) -> Option<Verdict> {
+pub(super) fn waits(object: &Connector, found: &Found) -> Option<Verdict> {
     let user = found.user.as_ref().filter(|user| Kind::of_user(user).is_some())?;
     let needs = Needs::of(object);
-    if let Some(problem) = needs.problem(object, connect) {
+    if let Some(problem) = needs.problem(object) {
         return Some(Verdict::stalled(Reason::InvalidSpec, problem));
     }
     let text = format!("waiting for User {} to get the connector's rights", user.name_any());

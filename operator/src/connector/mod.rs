@@ -94,7 +94,7 @@ async fn look_and_act(
     let operated = operate::operate(object, ctx, &rest, wanted, &live).await?;
     let sends_config =
         matches!(plan::plan(wanted, &live), Some(Change::Create | Change::Reconfigure));
-    if let Some(verdict) = access::waits(object, connect, &login).filter(|_| sends_config) {
+    if let Some(verdict) = access::waits(object, &login).filter(|_| sends_config) {
         return Ok(Ok((verdict, status::status(wanted, &live).1)));
     }
     Ok(carry_out(&rest, wanted, &live).await.map(|(verdict, status)| match (verdict, operated) {

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use crds::connect::resource::Connect;
 use crds::connector::resource::Connector;
 use crds::user::AclOperation::{Create, Delete, DescribeConfigs, Read, Write};
 use crds::user::AclResourceType::{Group, Topic};
@@ -56,12 +55,12 @@ impl Needs {
     }
 
     /// What a person has to write before the connector can work.
-    pub(crate) fn problem(&self, object: &Connector, connect: &Connect) -> Option<String> {
+    pub(crate) fn problem(&self, object: &Connector) -> Option<String> {
         let field = self.unknown?;
         let names = |access: &Access| {
             !(if field == "reads" { &access.reads } else { &access.writes }).is_empty()
         };
-        let is_given = object.spec.access.iter().chain(&connect.spec.access).any(names);
+        let is_given = object.spec.access.as_ref().is_some_and(names);
         (!is_given).then(|| {
             format!(
                 "the config of Connector {} does not show all topics that it {field}, and the cluster allows only those that are \

@@ -57,6 +57,9 @@ async fn reconcile(
         Ok(admitted) => admitted,
         Err(verdict) => return held_back(verdict),
     };
+    if let Some(verdict) = rights::refusal(object, &live) {
+        return held_back(verdict);
+    }
     let children = build::build(&wanted);
     let step = Step { set: live.set.as_ref(), pods: &live.pods, next: &children.set };
     if let Err(verdict) = worker::apply(ctx, &live.login, step, rights::of(object)).await? {

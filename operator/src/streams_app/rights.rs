@@ -1,15 +1,28 @@
 //! Pure: the rights of an application's workers on a protected cluster.
 
+use crds::Reason;
 use crds::streams_app::resource::StreamsApp;
 use crds::user::AclOperation::{
     AlterConfigs, Create, Delete, Describe, DescribeConfigs, Read, Write,
 };
 use crds::user::AclResourceType::{Group, Topic, TransactionalId};
 
+use super::dereference::Live;
 use crate::user::Rights;
+use crate::user::worker::Login;
+use crate::verdict::Verdict;
 
 /// A worker looks for it to learn whether the brokers can have transactions at all.
 const TRANSACTIONS_TOPIC: &str = "__transaction_state";
+
+/// Why the workers may not begin to log in: they would have no right to their topics.
+pub(super) fn refusal(object: &StreamsApp, live: &Live) -> Option<Verdict> {
+    let set = live.set.as_ref();
+    let begins = live.login.login(set).is_some() && set.and_then(Login::of).is_none();
+    let text = "the topology is in the image, and the cluster allows only topics that are named: list them in spec.access";
+    (begins && object.spec.has_own_topology() && object.spec.access.is_none())
+        .then(|| Verdict::stalled(Reason::InvalidSpec, text))
+}
 
 pub(super) fn of(object: &StreamsApp) -> Rights {
     let (spec, id, mut rights) = (&object.spec, object.application_id(), Rights::of_workers());

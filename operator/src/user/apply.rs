@@ -106,6 +106,12 @@ async fn change_cluster(
     let brokers = Brokers::of(ctx, wanted.cluster, &wanted.principal).await.map_err(because)?;
     let seen = brokers.look(trial.as_ref()).await.map_err(because)?;
     let changes = plan::plan(&account, &seen);
+    if !changes.is_empty() {
+        // An operator that was frozen must not bring back a User that another one has deleted.
+        let may_act = ctx.may_act(&object.namespace().unwrap_or_default()).await;
+        let may_act = may_act.map_err(|failure| failure.verdict())?;
+        may_act.map_err(|why| Verdict::working(Reason::Applying, why))?;
+    }
     let is_rotating = held.password().is_some_and(|password| password.next.is_some());
     let salt = digest(&SHA256, object.uid().unwrap_or_default().as_bytes());
     for (index, change) in changes.iter().enumerate() {

@@ -20,6 +20,9 @@ use crate::properties;
 pub(super) const FOLDER: &str = "/etc/vltava-user";
 /// The `--command-config` of the operator's workers. It names files, which workers read again when they change.
 pub(super) const WORKER_FILE: &str = "worker.properties";
+/// The same with a REST API that also takes plain requests. It is another file, so that workers restart to change over, and none finds
+/// a file that the kubelet has yet to refresh.
+pub(super) const OPTIONAL_WORKER_FILE: &str = "worker-optional.properties";
 /// Key and certificate in one file, as Kafka wants a key store in PEM.
 const KEY_STORE: &str = "keystore.pem";
 
@@ -63,7 +66,8 @@ pub(super) fn of(object: &User, wanted: &Wanted<'_>, proof: &Proof, bootstrap: &
             put(&[KEY_STORE], &format!("{}{}", issued.key_pem, issued.certificate_pem));
             put(&[PROTOCOL, "securityProtocol"], "SSL");
             if Kind::of_user(object).is_some() {
-                put(&[WORKER_FILE], &for_java(&of_worker(wanted)));
+                put(&[WORKER_FILE], &for_java(&of_worker(wanted, "cluster")));
+                put(&[OPTIONAL_WORKER_FILE], &for_java(&of_worker(wanted, "optional")));
             }
             let own = [
                 (PROTOCOL, "SSL"),
@@ -114,7 +118,7 @@ pub(super) fn with_password(trusted: &str, hash: Hash, user: &str, password: &st
     ])
 }
 
-fn of_worker(wanted: &Wanted<'_>) -> Properties {
+fn of_worker(wanted: &Wanted<'_>, authentication: &str) -> Properties {
     let scram = wanted.security.listeners.iter().find(|listener| listener.name == SCRAM_LISTENER);
     let mut all = pairs(&[
         (PROTOCOL, "SSL"),
@@ -123,7 +127,7 @@ fn of_worker(wanted: &Wanted<'_>) -> Properties {
         ("ssl.truststore.type", "PEM"),
         ("ssl.truststore.location", &path(TRUSTED_KEY)),
         ("ssl.principal.mapping.rules", MAPPING_RULE),
-        ("rest.authentication", "cluster"),
+        ("rest.authentication", authentication),
         ("rest.super.users", Principal::user(OPERATOR_NAME).as_str()),
     ]);
     all.extend(scram.map(|l| ("rest.sasl.bootstrap.servers".to_owned(), l.bootstrap.clone())));

@@ -54,7 +54,8 @@ pub(crate) async fn foresee(
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
     let parts = (live.sets.as_slice(), live.pods.as_slice(), live.identity.as_ref());
     let authority = live.authority.as_ref().and_then(Authority::of_secret);
-    let brokers = access::brokers((http, kafka), (&name, &namespace), parts, authority.as_ref());
+    let login = (authority.as_ref(), access::is_tls(live.identity.as_ref()));
+    let brokers = access::brokers((http, kafka), (&name, &namespace), parts, login);
     let asked = tokio::time::timeout(BROKERS_TIMEOUT, toll::ask(&change, &brokers)).await;
     let toll = asked.unwrap_or_else(|_| toll::nobody_said(BROKERS_TIMEOUT));
     let set = wanted.run_time.changed_since(&run_time::read(&live).unwrap_or_default());

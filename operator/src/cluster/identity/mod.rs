@@ -128,7 +128,8 @@ fn missing(cluster: &str) -> Verdict {
     let text = format!(
         "the volumes of a cluster are there, and ConfigMap {name}, which says which cluster it is, is not: restore it; or make \
          it anew with the cluster.id that meta.properties on the volumes has, and the ids of the first voters, such as 0,1,2: \
-         kubectl create configmap {name} --from-literal=clusterId=ID --from-literal=voters=IDS; or delete the volumes to begin anew"
+         kubectl create configmap {name} --from-literal=clusterId=ID --from-literal=voters=IDS, and --from-literal=security=required if it was protected; \
+         or delete the volumes to begin anew"
     );
     Verdict::stalled(Reason::IdentityLost, text)
 }

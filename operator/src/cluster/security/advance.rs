@@ -60,6 +60,9 @@ pub(crate) async fn advance(
     let Some((config_map, identity)) = written else {
         return Ok((Some(say("waiting until the cluster's id is known")), false));
     };
+    if let Err(why) = ctx.may_act(&wanted.namespace).await? {
+        return Ok((Some(say(&why)), false));
+    }
     let noted = Noted { security: Some(next), ..identity.noted.clone() };
     api::set_data(&ctx.client, config_map, &Identity { noted, ..identity }.changes(config_map))
         .await?;

@@ -48,6 +48,12 @@ pub(crate) async fn keep_certificates(
         return Ok(kept);
     }
     let old = keystore::read(ctx, wanted).await?;
+    if kept.authority.is_none()
+        && let Some(conflict) = of_somebody_else(ctx, wanted, old.as_ref()).await?
+    {
+        (kept.problem, kept.are_missing) = (Some(conflict), wanted.security.stage != Stage::OPEN);
+        return Ok(kept);
+    }
     let next = match requests(ctx, wanted).await? {
         Ok(requests) => next(ctx, (wanted, live), &requests, old.is_some(), &mut kept).await,
         Err(problem) => Err(problem),
@@ -71,6 +77,26 @@ pub(crate) async fn keep_certificates(
     Ok(kept)
 }
 
+/// What to say if a person's object has a name that the cluster is about to need.
+async fn of_somebody_else(
+    ctx: &Context,
+    wanted: &Wanted,
+    keystore: Option<&Secret>,
+) -> Result<Option<Verdict>, ApiFailure> {
+    let trusted = names::trusted(&wanted.name);
+    let trusted = api::get::<ConfigMap>(&ctx.client, &wanted.namespace, &trusted).await?;
+    let found = keystore.map(|secret| ("Secret", &secret.metadata)).into_iter();
+    let mut found = found.chain(trusted.as_ref().map(|map| ("ConfigMap", &map.metadata)));
+    Ok(found.find_map(|(kind, meta)| {
+        let is_own = meta.labels.as_ref().is_some_and(|all| all.contains_key(names::OWNER_KEY));
+        let name = meta.name.as_deref()?;
+        let text = format!(
+            "a protected cluster needs a {kind} {name} of its own: give yours another name"
+        );
+        (!is_own).then(|| Verdict::stalled(Reason::Conflict, text))
+    }))
+}
+
 /// What the Cluster asks for, with the authority of the Secret that it names.
 async fn requests(ctx: &Context, wanted: &Wanted) -> Result<Result<Requests, Verdict>, ApiFailure> {
     let requests = wanted.security.requests.clone();
@@ -78,6 +104,7 @@ async fn requests(ctx: &Context, wanted: &Wanted) -> Result<Result<Requests, Ver
     let pair = keystore::pair(ctx, &wanted.namespace, name).await?;
     let given = pair.and_then(|pair| {
         Signer::read(&pair.certificate_pem, &pair.key_pem)
+            .and_then(Signer::tried)
             .map_err(|e| format!("Secret {name}: {e}"))
     });
     Ok(given.map(|given| Requests { given: Some(given), ..requests }).map_err(|why| {

@@ -3,6 +3,7 @@
 
 use crds::Reason;
 use crds::cluster::resource::Cluster;
+use crds::cluster::security::SecurityMode;
 use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::ResourceExt as _;
@@ -35,8 +36,9 @@ pub(crate) async fn expose(ctx: &Context, wanted: &mut Wanted, live: &Live) -> O
     policy.and(applied).err().or(waiting)
 }
 
+/// Policies add up. One that admitted plain clients, who may do everything, would open a cluster that its owner's policy keeps closed.
 async fn keep_policy(ctx: &Context, wanted: &Wanted) -> Result<(), ApiFailure> {
-    if wanted.security.stage != Stage::OPEN {
+    if wanted.security.stage == Stage::at(SecurityMode::Required) {
         let policy = policy::policy(wanted, &ctx.config.own_namespace);
         return api::apply(&ctx.client, Cluster::MANAGER, &policy).await.map(drop);
     }

@@ -7,6 +7,7 @@ use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
+use transport::tls::Acceptor;
 
 use super::broker_certificate;
 use super::certificates::{Certificates, unusable};
@@ -121,7 +122,7 @@ async fn listener_files(
     for listener in &wanted.security.listeners {
         let Some(name) = &listener.certificate_secret else { continue };
         let file = listener_file(&listener.name);
-        match pair(ctx, &wanted.namespace, name).await? {
+        match pair(ctx, &wanted.namespace, name).await?.and_then(|pair| servable(name, pair)) {
             Ok(pair) => drop(files.insert(file, in_one_file(&pair))),
             Err(why) => {
                 let text = format!("certificateSecret of listener {}: {why}", listener.name);
@@ -131,6 +132,22 @@ async fn listener_files(
         }
     }
     Ok(files)
+}
+
+/// A broker would not start with any other.
+fn servable(secret: &str, pair: Issued) -> Result<Issued, String> {
+    let keys = [
+        ("ssl.keystore.type", "PEM"),
+        ("ssl.keystore.key", &pair.key_pem),
+        ("ssl.keystore.certificate.chain", &pair.certificate_pem),
+    ];
+    let keys = keys.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
+    match Acceptor::new(&keys) {
+        Ok(_) => Ok(pair),
+        Err(_) => {
+            Err(format!("tls.key of Secret {secret} is not the unencrypted key of its tls.crt"))
+        }
+    }
 }
 
 fn in_one_file(pair: &Issued) -> String {

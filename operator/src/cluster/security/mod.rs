@@ -1,6 +1,6 @@
 //! How a cluster is protected. [`Protection`] says all of it, and everything else here is made of that.
 //!
-//! Pure: [`validate`] and [`listeners`] check the spec, [`stage`] goes from mode to mode, [`addresses`] says what brokers advertise,
+//! Pure: [`validate`], [`listeners`] and [`upgrade`] check the spec, [`stage`] goes from mode to mode, [`addresses`] says what brokers advertise,
 //! [`settings`] and [`pod`] are what a broker gets, [`services`], [`routes`] and [`policy`] the other objects, [`status`] what is shown.
 //! With I/O: [`certificates`] keeps the authority and [`keystore`] the Secret with the [`broker_certificate`], [`verify`] finds how far a replacement is,
 //! [`expose`] applies the objects of listeners, [`advance`] notes the next stage; [`probe`] connects to one broker.
@@ -20,6 +20,7 @@ mod services;
 mod settings;
 mod stage;
 mod status;
+mod upgrade;
 mod validate;
 mod verify;
 
@@ -35,6 +36,7 @@ pub(super) use self::pod::{add_to_pod, args};
 pub(super) use self::services::client_ports;
 pub(crate) use self::stage::Stage;
 pub(super) use self::status::add_to_status;
+pub(super) use self::upgrade::check_upgrade;
 pub(super) use self::validate::validate;
 use crate::pki::authority::Requests;
 

@@ -1,10 +1,9 @@
-//! The NetworkPolicy of the brokers. Pure.
+//! The NetworkPolicy of brokers that let nobody in without a login. Pure.
 //!
 //! Probes and `kubectl port-forward` come from the pod's own node, which no policy keeps out.
 
 use crds::cluster::listener::ListenerType;
 use crds::cluster::network::{Peer, Selector};
-use crds::cluster::security::SecurityMode;
 use k8s_openapi::api::networking::v1::{
     IPBlock, NetworkPolicy, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort,
     NetworkPolicySpec,
@@ -12,7 +11,7 @@ use k8s_openapi::api::networking::v1::{
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
-use super::{MTLS_PORT, SCRAM_PORT, Stage};
+use super::{MTLS_PORT, SCRAM_PORT};
 use crate::cluster::names;
 use crate::cluster::validate::Wanted;
 use crate::labels::{MANAGED_BY, Map};
@@ -26,14 +25,12 @@ pub(super) fn policy(wanted: &Wanted, operator_namespace: &str) -> NetworkPolicy
     };
     let workers = pods(label("app.kubernetes.io/managed-by", MANAGED_BY));
     let mut rules = vec![
-        rule(&[KAFKA_PORT, ADMIN_PORT], vec![pods(labels.label_selector()), operator]),
-        rule(&[MTLS_PORT], vec![workers]),
+        rule(&[KAFKA_PORT, ADMIN_PORT], vec![pods(labels.label_selector()), operator.clone()]),
+        // The operator tries the passwords of Users, and workers those of their callers.
+        rule(&[SCRAM_PORT, MTLS_PORT], vec![workers, operator]),
         rule(&[SCRAM_PORT, MTLS_PORT], peers(&security.network.clients_from)),
         rule(&[ADMIN_PORT], peers(&security.network.metrics_from)),
     ];
-    if security.stage != Stage::at(SecurityMode::Required) {
-        rules.push(rule(&[KAFKA_PORT], Vec::new()));
-    }
     let reached = security.listeners.iter().filter(|l| l.type_ != ListenerType::PortForward);
     rules.extend(reached.map(|listener| rule(&[listener.port], peers(&listener.from))));
     NetworkPolicy {

@@ -1,5 +1,7 @@
 //! Workers of a protected cluster, and the Users that they log in as.
 
+mod change_over;
+
 use crds::SchemaRegistry;
 use crds::connector::resource::Connector;
 use crds::user::resource::User;
@@ -10,6 +12,7 @@ use crate::context::Context;
 use crate::testing::FakeWorker;
 
 const SETS: &str = "/apis/apps/v1/namespaces/shop/statefulsets";
+const POD: &str = "/api/v1/namespaces/shop/pods/x-connect-0";
 
 async fn pass<K: Reconciled>(api: &FakeApi, ctx: &Context, name: &str) -> Value {
     one::<K>(&guard(api, name), ctx).await.unwrap();
@@ -53,9 +56,15 @@ async fn instances_change_over_once_their_user_is_ready_and_back() {
 
     make_ready(&api, "x-registry");
     let registry = pass::<SchemaRegistry>(&api, &ctx, "x").await;
-    assert_eq!(registry["status"]["url"], "https://x-registry.shop.svc:8081");
+    assert_eq!(registry["status"]["url"], "http://x-registry.shop.svc:8081");
     assert_eq!(worker()["args"][1], "--bootstrap=main-kafka.shop.svc:9094");
     assert_eq!(worker()["image"], "vltava:2");
+    assert!(worker()["args"].to_string().contains("/worker-optional.properties"));
+
+    put_cluster(&api, "required");
+    let registry = pass::<SchemaRegistry>(&api, &ctx, "x").await;
+    assert_eq!(registry["status"]["url"], "https://x-registry.shop.svc:8081");
+    assert!(worker()["args"].to_string().contains("/worker.properties"));
 
     put_cluster(&api, "disabled");
     pass::<SchemaRegistry>(&api, &ctx, "x").await;
@@ -104,7 +113,7 @@ async fn a_connector_has_its_rights_from_before_it_is_made_until_it_is_changed()
     let mut pod =
         json!({"metadata": {"name": "x-connect-0", "labels": {"vltava.dev/connect": "x"}}});
     pod["metadata"]["annotations"] = template["metadata"]["annotations"].clone();
-    api.put("/api/v1/namespaces/shop/pods/x-connect-0", pod);
+    api.put(POD, pod.clone());
     let own = ["connect-x-configs", "connect-x-offsets", "connect-x-status"];
     let others =
         || Vec::from_iter(topics(&api, "x-connect").into_iter().filter(|t| !own.contains(&&**t)));
@@ -121,6 +130,11 @@ async fn a_connector_has_its_rights_from_before_it_is_made_until_it_is_changed()
     put_sink(json!({"topics": "b"}));
     start().await;
     assert_eq!(others(), ["a", "b"]);
+    // Nobody says what runs while the worker restarts.
+    api.remove(POD);
+    start().await;
+    assert_eq!(others(), ["a", "b"]);
+    api.put(POD, pod);
     pass::<Connector>(&api, &ctx, "out").await;
     start().await;
     assert_eq!(others(), ["b"]);

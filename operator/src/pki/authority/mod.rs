@@ -63,6 +63,8 @@ pub(crate) struct Authority {
     replaced_for: Option<String>,
     /// Whether the signer was copied from a person's Secret: the operator does not renew that.
     is_given: bool,
+    /// The same of the one that [`Phase::Trusting`] has.
+    is_next_given: bool,
     trusted_pem: String,
 }
 
@@ -133,7 +135,7 @@ impl Authority {
             Phase::Issuing(previous) => previous,
         };
         let trusted_pem = format!("{}{other}", signer.certificate_pem());
-        Self { signer, phase, trusted_pem, verified_at: None, ..self }
+        Self { signer, phase, trusted_pem, verified_at: None, is_next_given: false, ..self }
     }
 
     /// An authority that is not being replaced.
@@ -146,6 +148,7 @@ impl Authority {
             renewed_for: None,
             replaced_for: None,
             is_given: false,
+            is_next_given: false,
         }
     }
 }

@@ -52,7 +52,9 @@ impl Authority {
         let (signer, phase) = match &self.phase {
             Phase::Stable => return self.begin(requests, now),
             // It has signed nothing yet, so it can be given up for what the spec names now.
-            Phase::Trusting(next) if requests.given.as_ref() != self.is_given.then_some(next) => {
+            Phase::Trusting(next)
+                if requests.given.as_ref() != self.is_next_given.then_some(next) =>
+            {
                 return Ok(self.clone().entering(self.signer.clone(), Phase::Stable));
             }
             Phase::Trusting(next) => {
@@ -65,7 +67,8 @@ impl Authority {
         let is_verified = *progress == Progress::Verified;
         let is_over = self.overlap_ends(requests).is_some_and(|end| end <= now);
         if has_ended || (is_verified && is_over) {
-            return Ok(self.clone().entering(signer, phase));
+            let is_given = if phase == Phase::Stable { self.is_given } else { self.is_next_given };
+            return Ok(Self { is_given, ..self.clone().entering(signer, phase) });
         }
         // A broker that restarts meanwhile does not make the overlap begin again.
         Ok(Self { verified_at: self.verified_at.or(is_verified.then_some(now)), ..self.clone() })
@@ -82,16 +85,17 @@ impl Authority {
         let answered = Self {
             renewed_for: requests.renew.clone().or_else(|| self.renewed_for.clone()),
             replaced_for: requests.replace.clone().or_else(|| self.replaced_for.clone()),
-            is_given: requests.given.is_some(),
             ..self.clone()
         };
+        let is_given = requests.given.is_some();
         let is_replaced = match &requests.given {
             Some(given) => !given.is_same_authority(&self.signer),
             None => self.is_given || is_new(&requests.replace, &self.replaced_for),
         };
         if is_replaced {
             let next = wanted(requests, now)?;
-            return Ok(answered.entering(self.signer.clone(), Phase::Trusting(next)));
+            let trusting = answered.entering(self.signer.clone(), Phase::Trusting(next));
+            return Ok(Self { is_next_given: is_given, ..trusting });
         }
         let is_renewed =
             self.signer.facts().is_due(now) || is_new(&requests.renew, &self.renewed_for);
@@ -100,7 +104,7 @@ impl Authority {
             None if is_renewed => self.signer.renewed(now)?,
             None => self.signer.clone(),
         };
-        Ok(answered.entering(signer, Phase::Stable))
+        Ok(Self { is_given, ..answered.entering(signer, Phase::Stable) })
     }
 }
 

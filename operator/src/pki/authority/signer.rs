@@ -28,6 +28,10 @@ pub(crate) enum IssueError {
     Key,
     #[error("the authority's key does not belong to its certificate")]
     OtherKey,
+    #[error(
+        "the authority's subject cannot be written as an issuer: it may have each attribute, such as OU or DC, only once"
+    )]
+    Subject,
     #[error("the authority's certificate has ended at {0}")]
     Ended(Timestamp),
     #[error("failed to make a certificate: {0}")]
@@ -61,6 +65,13 @@ impl Signer {
             return Err(IssueError::OtherKey);
         }
         Ok(Self { certificate_pem, key_pem: key_pem.to_owned(), facts })
+    }
+
+    /// The same, if a certificate that it makes names it as the issuer.
+    pub(crate) fn tried(self) -> Result<Self, IssueError> {
+        let subject = Subject { common_name: "trial".to_owned(), server_names: Vec::new() };
+        let issued = self.issue(&subject, self.facts.not_before)?;
+        if self.has_signed(&issued.certificate_pem) { Ok(self) } else { Err(IssueError::Subject) }
     }
 
     /// A new authority with a new key. Its name is new too: some verifiers try only the first authority of a name.

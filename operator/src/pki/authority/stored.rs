@@ -17,6 +17,7 @@ const VERIFIED_AT: &str = "verifiedAt";
 const RENEWED_FOR: &str = "renewedFor";
 const REPLACED_FOR: &str = "replacedFor";
 const GIVEN: &str = "given";
+const NEXT_GIVEN: &str = "nextGiven";
 
 /// Name of the Secret.
 pub(crate) fn secret_name(cluster: &str) -> String {
@@ -54,6 +55,7 @@ impl Authority {
             renewed_for: text(RENEWED_FOR).map(str::to_owned),
             replaced_for: text(REPLACED_FOR).map(str::to_owned),
             is_given: text(GIVEN).is_some(),
+            is_next_given: text(NEXT_GIVEN).is_some(),
             ..Self::of(signer.clone()).entering(signer, phase)
         })
     }
@@ -76,6 +78,7 @@ impl Authority {
             (RENEWED_FOR, self.renewed_for.as_deref()),
             (REPLACED_FOR, self.replaced_for.as_deref()),
             (GIVEN, self.is_given.then_some("true")),
+            (NEXT_GIVEN, self.is_next_given.then_some("true")),
         ];
         let entry = |(key, value): (&str, Option<&str>)| {
             Some((key.to_owned(), ByteString(value?.as_bytes().to_vec())))

@@ -101,3 +101,33 @@ fn what_cannot_sign_is_refused_with_the_reason() {
     assert!(matches!(error(&leaf.certificate_pem, &leaf.key_pem), IssueError::NoAuthority));
     assert!(!format!("{one:?} {leaf:?}").contains("PRIVATE"));
 }
+
+#[test]
+fn an_authority_stays_if_the_given_one_is_taken_back_before_it_signs() {
+    let own = Authority::first(&requests(), day(0)).unwrap();
+    let theirs = Signer::generate("theirs", day(0)).unwrap();
+    let given = Requests { given: Some(theirs.clone()), ..requests() };
+    let trusting = step(&own, &given, true, 1);
+    let back = step(&trusting, &requests(), false, 1);
+    assert_eq!(step(&back, &requests(), true, 1), own);
+    let replaced = (1..5).fold(trusting, |now, days| step(&now, &given, true, days));
+    assert_eq!((replaced.phase(), replaced.signer()), (&Phase::Stable, &theirs));
+    assert!(matches!(step(&replaced, &requests(), true, 5).phase(), Phase::Trusting(_)));
+}
+
+#[test]
+fn an_authority_whose_name_cannot_be_repeated_is_refused() {
+    let (mut params, key) =
+        (rcgen::CertificateParams::default(), rcgen::KeyPair::generate().unwrap());
+    params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
+    params.distinguished_name.push(rcgen::DnType::OrganizationalUnitName, "a");
+    let tried = |params: &rcgen::CertificateParams| {
+        Signer::read(&params.self_signed(&key).unwrap().pem(), &key.serialize_pem())
+            .unwrap()
+            .tried()
+    };
+    assert!(tried(&params).is_ok());
+    // A second OU.
+    params.distinguished_name.push(rcgen::DnType::CustomDnType(vec![2, 5, 4, 11]), "b");
+    assert!(matches!(tried(&params), Err(IssueError::Subject)));
+}

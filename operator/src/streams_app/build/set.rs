@@ -80,7 +80,7 @@ pub(super) fn stateful_set(wanted: &Wanted) -> StatefulSet {
     set
 }
 
-/// The kubelet reads the Secret, so neither the operator nor a worker needs the right to.
+/// The kubelet reads the Secret, so no worker needs the right to.
 fn user_info(secret: &str) -> EnvVar {
     let key = SecretKeySelector {
         name: secret.to_owned(),

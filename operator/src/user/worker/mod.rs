@@ -7,6 +7,7 @@ mod kind;
 mod pods;
 
 use crds::cluster::resource::Cluster;
+use crds::cluster::security::SecurityMode;
 use crds::user::resource::User;
 use k8s_openapi::api::apps::v1::StatefulSet;
 
@@ -52,7 +53,9 @@ impl Found {
             return set.and_then(Login::of).filter(|_| !stays_open(cluster));
         };
         let listener = security.listeners.iter().find(|listener| listener.name == MTLS_LISTENER);
-        let login = listener.map(|listener| Login::new(&self.name, &listener.bootstrap));
+        let is_optional = security.mode == SecurityMode::Optional;
+        let login =
+            listener.map(|listener| Login::new(&self.name, &listener.bootstrap, is_optional));
         login.or_else(|| set.and_then(Login::of))
     }
 

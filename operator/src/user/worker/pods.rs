@@ -10,7 +10,7 @@ use kube::ResourceExt as _;
 use super::Kind;
 use crate::api::{self, ApiFailure};
 use crate::context::Context;
-use crate::user::files::{FOLDER, WORKER_FILE};
+use crate::user::files::{FOLDER, OPTIONAL_WORKER_FILE, WORKER_FILE};
 use crate::verdict::Verdict;
 use crate::workload::{PodPlan, mount, variable};
 
@@ -19,7 +19,7 @@ pub(crate) const VOLUME: &str = "login";
 /// Label of a pod: the User that it logs in as.
 const USER_LABEL: &str = "vltava.dev/user";
 const FLAG: &str = "--command-config";
-const BOOTSTRAP_FLAG: &str = "--bootstrap=";
+const BOOTSTRAP_FLAG: &str = "--bootstrap";
 /// Readable by the pod's group.
 const SECRET_MODE: i32 = 0o440;
 /// How a binary ends that is given a flag which it does not have.
@@ -32,18 +32,22 @@ const LONGEST_STOP: SignedDuration = SignedDuration::from_secs(45);
 pub(crate) struct Login {
     pub(super) user: String,
     pub(crate) bootstrap: String,
+    /// Whether the cluster still takes plain clients, and so does the workers' REST API.
+    pub(crate) is_optional: bool,
 }
 
 impl Login {
-    pub(super) fn new(user: &str, bootstrap: &str) -> Self {
-        Self { user: user.to_owned(), bootstrap: bootstrap.to_owned() }
+    pub(super) fn new(user: &str, bootstrap: &str, is_optional: bool) -> Self {
+        Self { user: user.to_owned(), bootstrap: bootstrap.to_owned(), is_optional }
     }
 
     /// That of a StatefulSet's template.
     pub(crate) fn of(set: &StatefulSet) -> Option<Self> {
         let template = &set.spec.as_ref()?.template;
         let user = template.metadata.as_ref()?.labels.as_ref()?.get(USER_LABEL)?;
-        Some(Self::new(user, bootstrap(template.spec.as_ref()?)?))
+        let pod = template.spec.as_ref()?;
+        let is_optional = flag(pod, FLAG).is_some_and(|file| file.ends_with(OPTIONAL_WORKER_FILE));
+        Some(Self::new(user, flag(pod, BOOTSTRAP_FLAG)?, is_optional))
     }
 
     pub(crate) fn is_used_by(pod: &Pod) -> bool {
@@ -60,7 +64,8 @@ impl Login {
         let volume = Volume { name: VOLUME.to_owned(), secret: Some(source), ..Default::default() };
         pod.volumes.push(volume);
         pod.mounts.push(mount(VOLUME, FOLDER, true));
-        pod.args.push(format!("{FLAG}={FOLDER}/{WORKER_FILE}"));
+        let file = if self.is_optional { OPTIONAL_WORKER_FILE } else { WORKER_FILE };
+        pod.args.push(format!("{FLAG}={FOLDER}/{file}"));
         // For the commands that `kubectl exec` runs.
         pod.env.push(variable("VLTAVA_COMMAND_CONFIG", &format!("{FOLDER}/{WORKER_FILE}")));
         pod.env.push(variable("VLTAVA_BOOTSTRAP", &self.bootstrap));
@@ -69,8 +74,9 @@ impl Login {
     }
 }
 
-fn bootstrap(pod: &PodSpec) -> Option<&str> {
-    pod.containers.first()?.args.iter().flatten().find_map(|arg| arg.strip_prefix(BOOTSTRAP_FLAG))
+fn flag<'a>(pod: &'a PodSpec, name: &str) -> Option<&'a str> {
+    let mut args = pod.containers.first()?.args.iter().flatten();
+    args.find_map(|arg| arg.strip_prefix(name)?.strip_prefix('='))
 }
 
 /// What to say if a worker has ended because its image does not know how to log in.
@@ -103,8 +109,9 @@ pub(crate) async fn is_still_needed(user: &User, ctx: &Context) -> Result<bool, 
     Ok(!pods.is_empty())
 }
 
-/// The address that people should use for the REST API of workers: `https` once all of them ask for a login.
+/// The address that people should use for the REST API of workers: `https` once the cluster requires logins and all of them have TLS.
 pub(crate) fn public_url(url: &str, login: Option<&Login>, pods: &[Pod]) -> String {
-    let is_protected = login.is_some() && pods.iter().all(Login::is_used_by);
+    let is_protected =
+        login.is_some_and(|login| !login.is_optional) && pods.iter().all(Login::is_used_by);
     if is_protected { url.replacen("http:", "https:", 1) } else { url.to_owned() }
 }

@@ -67,12 +67,11 @@ async fn listeners_whose_addresses_are_known_are_served_from_the_start() {
         "kafka"
     );
     assert!(message(&demo.run(1).await).contains("there is no Secret own"));
-    let certificate = demo.secret("demo-broker-tls", "ca.crt");
-    put_secret(
-        &demo.api,
-        json!({"name": "own"}),
-        &[("tls.crt", &certificate), ("tls.key", "PRIVATE KEY")],
-    );
+    let [certificate, key, other] =
+        ["tls.crt", "tls.key", "ca.crt"].map(|key| demo.secret("demo-broker-tls", key));
+    put_secret(&demo.api, json!({"name": "own"}), &[("tls.crt", &other), ("tls.key", &key)]);
+    assert!(message(&demo.run(1).await).contains("is not the unencrypted key"));
+    put_secret(&demo.api, json!({"name": "own"}), &[("tls.crt", &certificate), ("tls.key", &key)]);
     edit(&demo, "pods/demo-0-0", |pod| pod["status"]["hostIP"] = json!("192.0.2.7"));
     let listeners = demo.pass().await["security"]["listeners"].take();
     assert!(demo.secret("demo-broker-tls", "listener-token.pem").ends_with(&certificate));
@@ -132,5 +131,19 @@ async fn a_listener_that_cannot_work_is_refused_with_its_place() {
             message(&status).starts_with("spec.listeners[0]") && message(&status).contains(why),
             "{status}"
         );
+    }
+}
+
+#[tokio::test]
+async fn the_operator_and_its_workers_reach_the_logins_whatever_clients_are_named() {
+    let clients = json!([{"namespaceSelector": {"matchLabels": {"team": "shop"}}}]);
+    let demo = Demo::new(json!({"security": {"networkPolicy": {"clientsFrom": clients}}})).await;
+    assert!(!demo.is_open(9093));
+    let policy = demo.api.get(POLICY).unwrap();
+    let rules = policy["spec"]["ingress"].as_array().unwrap().iter();
+    let scram = rules.filter(|rule| rule["ports"].to_string().contains("9093"));
+    let admitted: String = scram.map(|rule| rule["from"].to_string()).collect();
+    for label in ["app.kubernetes.io/name", "app.kubernetes.io/managed-by", "team"] {
+        assert!(admitted.contains(label), "{admitted}");
     }
 }

@@ -3,6 +3,7 @@
 mod authority;
 mod listeners;
 mod modes;
+mod taking_over;
 
 use k8s_openapi::api::core::v1::Secret;
 

@@ -62,9 +62,7 @@ async fn each_step_waits_for_the_workers_to_change_over() {
             json!([{"name": "c", "args": [format!("--bootstrap=demo-kafka.shop.svc:{port}")]}]);
         demo.api.put(&pod, json!({"metadata": {"name": "connect-0", "labels": labels}, "spec": {"containers": containers}}));
     };
-    assert!(
-        demo.setting("super.users").unwrap().ends_with(";User:ANONYMOUS") && demo.is_open(9092)
-    );
+    assert!(demo.setting("super.users").unwrap().ends_with(";User:ANONYMOUS"));
     worker(9092);
     change(&demo.api, "/spec", mode("required"));
     let status = demo.run(2).await;
@@ -72,7 +70,7 @@ async fn each_step_waits_for_the_workers_to_change_over() {
     assert_eq!(status["bootstrap"], "demo-kafka.shop.svc:9092");
     worker(9094);
     assert_eq!(demo.run(2).await["security"]["mode"], "optional");
-    assert_eq!((demo.stage(), demo.is_open(9092)), (json!("optional,required"), true));
+    assert_eq!((demo.stage(), demo.api.get(POLICY)), (json!("optional,required"), None));
     assert_eq!(demo.run(2).await["security"]["mode"], "required");
     assert!(!demo.setting("super.users").unwrap().contains("ANONYMOUS") && !demo.is_open(9092));
 

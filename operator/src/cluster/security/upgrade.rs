@@ -1,0 +1,33 @@
+//! Keys of `spec.config` that brokers of release 0.1.0 ignore, and by which later ones would lock everybody out. Pure.
+
+use crds::Reason;
+
+use crate::cluster::dereference::Live;
+use crate::cluster::validate::Wanted;
+use crate::verdict::Verdict;
+
+/// While the spec has such a key, brokers go on with the image that they have and get no other.
+pub(crate) fn check_upgrade(wanted: Wanted, live: &Live) -> Result<Wanted, Verdict> {
+    let pods = live.sets.iter().filter_map(|set| set.spec.as_ref()?.template.spec.as_ref());
+    let running: Vec<_> = pods.filter_map(|pod| pod.containers.first()?.image.as_ref()).collect();
+    let other = wanted.brokers.iter().find(|broker| !running.contains(&&broker.image.name));
+    let key = wanted.config.iter().find(|(key, value)| locks_out(key, value));
+    if let (Some(broker), Some((key, _))) = (other, key) {
+        let text = format!(
+            "spec.config sets {key}, with which brokers of image {} may serve nobody: take it away; spec.security protects a cluster",
+            broker.image.name
+        );
+        return Err(Verdict::stalled(Reason::InvalidSpec, text));
+    }
+    Ok(wanted)
+}
+
+fn locks_out(key: &str, value: &str) -> bool {
+    match key {
+        "authorizer.class.name" => !value.trim().is_empty(),
+        "listener.security.protocol.map" | "security.inter.broker.protocol" => {
+            ["SSL", "SASL"].iter().any(|word| value.to_ascii_uppercase().contains(word))
+        }
+        _ => false,
+    }
+}

@@ -1,0 +1,36 @@
+//! Clusters that find something there already.
+
+use super::*;
+
+#[tokio::test]
+async fn a_broker_that_has_yet_to_say_the_clusters_id_is_asked_over_tls() {
+    let demo = Demo::new(json!({})).await;
+    demo.api.remove(SET);
+    demo.api.remove(&format!("{CORE}/configmaps/demo-identity"));
+    demo.api.put(&path::<Cluster>("demo"), object("Cluster", "demo", json!({})));
+    demo.pass().await;
+    demo.run(1).await;
+    assert!(demo.core("configmaps/demo-identity").is_none() && demo.setting("listeners").is_some());
+    assert!(demo.ctx.kafka.brokers_https("demo-kafka.shop.svc:9092").is_some());
+}
+
+#[tokio::test]
+async fn a_key_that_an_older_image_ignored_holds_back_another_image() {
+    let demo = Demo::new(json!({"security": {"mode": "disabled"}})).await;
+    let mut spec = json!({"config": {"authorizer.class.name": "StandardAuthorizer"}});
+    change(&demo.api, "/spec", spec.clone());
+    assert!(!message(&demo.run(2).await).contains("authorizer.class.name"));
+    spec["image"] = json!("vltava:next");
+    change(&demo.api, "/spec", spec);
+    assert!(message(&demo.run(2).await).starts_with("spec.config sets authorizer.class.name"));
+    assert!(!demo.api.get(SET).unwrap().to_string().contains("vltava:next"));
+}
+
+#[tokio::test]
+async fn a_persons_secret_is_not_overwritten() {
+    let demo = Demo::new(json!({"security": {"mode": "disabled"}})).await;
+    put_secret(&demo.api, json!({"name": "demo-broker-tls"}), &[("tls.crt", "mine")]);
+    change(&demo.api, "/spec", json!({"security": {"mode": "required"}}));
+    assert!(message(&demo.run(2).await).contains("needs a Secret demo-broker-tls of its own"));
+    assert_eq!(demo.secret("demo-broker-tls", "tls.crt"), "mine");
+}
