@@ -32,6 +32,8 @@ pub(crate) struct Cost {
     pub(crate) p99_ms: Option<f64>,
     /// Records a second, as the producer's tool prints it.
     pub(crate) rate: Option<f64>,
+    /// Whether the tool has sent or read all records: it ends without an error also when it has not.
+    pub(crate) is_complete: bool,
 }
 
 /// A run of one of the tools beside others.
@@ -110,17 +112,26 @@ impl Tools {
     pub(crate) fn produce(
         &self,
         cluster: &Cluster,
+        what: (&str, u64, u32),
+        throughput: i64,
+        settings: &[&str],
+    ) -> Result<Running> {
+        self.produce_to(&plain(cluster), what, throughput, settings)
+    }
+
+    fn produce_to(
+        &self,
+        brokers: &[String],
         (topic, records, record_bytes): (&str, u64, u32),
         throughput: i64,
         settings: &[&str],
     ) -> Result<Running> {
         let mut arguments = words(&format!(
             "--topic {topic} --num-records {records} --record-size {record_bytes} \
-             --throughput {throughput} --bootstrap-server {} --command-property",
-            cluster.bootstrap
+             --throughput {throughput} --command-property"
         ));
         arguments.extend(settings.iter().map(|setting| (*setting).to_owned()));
-        self.start("org.apache.kafka.tools.ProducerPerformance", &arguments)
+        self.start("org.apache.kafka.tools.ProducerPerformance", &[brokers, &arguments].concat())
     }
 
     /// Starts our own producer: of `transactions` with `number` records each, or of `keys`, of which there are `number`.
@@ -141,26 +152,41 @@ pub(crate) fn words(text: &str) -> Vec<String> {
     text.split_whitespace().map(str::to_owned).collect()
 }
 
+/// The arguments that send a tool to the plain listeners.
+fn plain(cluster: &Cluster) -> Vec<String> {
+    words(&format!("--bootstrap-server {}", cluster.bootstrap))
+}
+
 /// Runs one row against brokers that are already warm.
 pub(crate) fn run(row: &Row, cluster: &Cluster, tools: &Tools) -> Result<Cost> {
     tools.create_topic(cluster, row.topic, PARTITIONS)?;
+    run_on(row, (row.topic, &plain(cluster)), cluster, tools)
+}
+
+/// The same on a topic that exists. `brokers` are the arguments that say how Kafka's tools connect; transactions are always plain.
+pub(crate) fn run_on(
+    row: &Row,
+    (topic, brokers): (&str, &[String]),
+    cluster: &Cluster,
+    tools: &Tools,
+) -> Result<Cost> {
+    let what = (topic, row.records, row.record_bytes);
     let (cpu, started) = (cluster.cpu_seconds()?, Instant::now());
     let output = match row.load {
         Load::Produce { settings, throughput } => {
-            let what = (row.topic, row.records, row.record_bytes);
-            tools.produce(cluster, what, throughput, settings)?.output()?
+            tools.produce_to(brokers, what, throughput, settings)?.output()?
         }
         Load::Transactions { records_each } => {
-            let what = (row.topic, row.records, row.record_bytes);
             tools.load("transactions", cluster, what, records_each)?.output()?
         }
         Load::Consume { isolation, .. } => {
             let arguments = format!(
-                "--topic {} --num-records {} --bootstrap-server {} --timeout 60000 \
+                "--topic {topic} --num-records {} --timeout 60000 \
                  --command-property isolation.level={isolation}",
-                row.topic, row.records, cluster.bootstrap
+                row.records
             );
-            tools.run("org.apache.kafka.tools.ConsumerPerformance", &words(&arguments))?
+            let arguments = [brokers, &words(&arguments)].concat();
+            tools.run("org.apache.kafka.tools.ConsumerPerformance", &arguments)?
         }
     };
     Ok(Cost {
@@ -169,6 +195,10 @@ pub(crate) fn run(row: &Row, cluster: &Cluster, tools: &Tools) -> Result<Cost> {
         wall_seconds: started.elapsed().as_secs_f64(),
         p99_ms: before(&output, " ms 99th"),
         rate: before(&output, " records/sec"),
+        is_complete: match row.load {
+            Load::Consume { .. } => !output.contains("Exiting before consuming"),
+            _ => before(&output, " records sent") == Some(row.records as f64),
+        },
     })
 }
 

@@ -103,11 +103,12 @@ fn properties(id: i32, (port, controller): (u16, u16), controllers: &[u16], plan
         let voters = (1..).zip(controllers).map(|(id, port)| format!("{id}@127.0.0.1:{port}"));
         format!("controller.quorum.voters={}", voters.collect::<Vec<_>>().join(","))
     };
-    let replicas = plan.replicas();
+    let (replicas, listeners) = (plan.replicas(), plan.listeners_with(port));
     format!(
         "process.roles=broker,controller\nnode.id={id}\n{quorum}\n\
-         listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}\n\
-         advertised.listeners=PLAINTEXT://127.0.0.1:{port}\n\
+         listeners={listeners},CONTROLLER://127.0.0.1:{controller}\n\
+         advertised.listeners={listeners}\n\
+         listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL\n\
          controller.listener.names=CONTROLLER\n\
          default.replication.factor={replicas}\noffsets.topic.replication.factor={replicas}\n\
          transaction.state.log.replication.factor={replicas}\n\

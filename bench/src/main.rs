@@ -7,6 +7,7 @@
 //!
 //! | file | what it holds |
 //! |---|---|
+//! | `options` | the command line |
 //! | `rows` | what is measured, with all settings |
 //! | `server` | broker processes under test, one or three: start, first answer, CPU, memory, stop |
 //! | `kafka`, `vltava` | how each of the two is started |
@@ -18,6 +19,8 @@
 //! | `connect` | a Connect worker that copies files, and tables (`jdbc`) |
 //! | `streams` | a Streams worker beside Kafka Streams |
 //! | `latency`, `many`, `failover` | half of the saturation rate; 1,000 and 10,000 partitions; a killed leader |
+//! | `secure`, `connections` | what TLS, SCRAM and ACLs cost; idle connections, a storm, unfinished requests |
+//! | `listeners`, `crowd` | listeners with TLS and their clients' keys; many clients that make one request each |
 //! | `moves`, `admin` | what growing and shrinking copies, beside the least; the brokers' admin ports |
 //! | `stats`, `figures` | medians, spreads, ratios pair by pair; tables of them |
 //! | `results` | what the rows have cost |
@@ -27,6 +30,8 @@
 mod admin;
 mod compaction;
 mod connect;
+mod connections;
+mod crowd;
 mod driver;
 mod failover;
 mod figures;
@@ -34,20 +39,23 @@ mod first;
 mod floor;
 mod kafka;
 mod latency;
+mod listeners;
 mod machine;
 mod many;
 mod moves;
+mod options;
 mod page;
 mod report;
 mod results;
 mod rows;
+mod secure;
 mod server;
 mod stats;
 mod streams;
 mod vltava;
 mod wire;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Context, Result};
 use clap::{Parser, ValueEnum};
@@ -55,90 +63,12 @@ use clap::{Parser, ValueEnum};
 use connect::jdbc;
 use failover::Victim;
 use figures::Figures;
+use listeners::Listeners;
+use options::{Options, Part};
 use report::Report;
 use results::{FLOOR, Results};
 use rows::Row;
 use server::{Cluster, Plan, Subject};
-
-/// Compares `vltava broker` with Apache Kafka, row by row.
-#[derive(Debug, Parser)]
-struct Options {
-    /// Folder with the jars of Apache Kafka (kafka_2.13 and kafka-tools with all they need).
-    #[arg(long)]
-    kafka_lib: PathBuf,
-    /// Folder with the jars of Debezium's JDBC sink, for the part `jdbc`.
-    #[arg(long, required_unless_present = "part")]
-    debezium_lib: Option<PathBuf>,
-    /// The `vltava` binary, built with `--release`.
-    #[arg(long)]
-    vltava: PathBuf,
-    /// Counted runs of each row and subject; 3 when absent, and 1 of the part `streams`.
-    #[arg(long)]
-    runs: Option<usize>,
-    /// Only these parts; all when absent.
-    #[arg(long, value_delimiter = ',')]
-    part: Vec<Part>,
-    /// Only rows whose name contains this; of the part `streams`, any of several separated by commas.
-    #[arg(long)]
-    row: Option<String>,
-    /// Divides the number of records of every row (for trying the harness itself).
-    #[arg(long, default_value_t = 1)]
-    shrink: u64,
-    /// MB of records that are compacted; 10000 are 10 million keys.
-    #[arg(long, default_value_t = 200)]
-    compact_mb: u64,
-    /// Fills the memory with pages of a file first, as on a machine that has run for long.
-    #[arg(long)]
-    full_memory: bool,
-    /// The page in which the measured sections are replaced; standard output when absent.
-    #[arg(long)]
-    out: Option<PathBuf>,
-    /// A sentence about the image size, measured elsewhere, to be quoted in the report.
-    #[arg(long)]
-    image_size: Option<String>,
-    #[command(flatten)]
-    streams: streams::Options,
-}
-
-impl Options {
-    fn runs(&self, part: Part) -> usize {
-        self.runs.unwrap_or(if part == Part::Streams { 1 } else { 3 })
-    }
-
-    /// Those that say how much is measured, as they are given to `cargo xtask bench`.
-    fn as_typed(&self, part: Part) -> String {
-        let shrink = (self.shrink > 1).then(|| format!("--shrink {}", self.shrink));
-        let row = self.row.as_ref().map(|row| format!("--row '{row}'"));
-        let memory = self.full_memory.then(|| "--full-memory".to_owned());
-        let all = [Some(format!("--runs {}", self.runs(part))), shrink, row, memory];
-        all.into_iter().flatten().collect::<Vec<_>>().join(" ")
-    }
-}
-
-/// A part of the report.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum Part {
-    /// The rows against one broker.
-    Single,
-    /// The rows against three brokers.
-    Three,
-    /// Compaction of a topic.
-    Compact,
-    /// Latency at half of the saturation rate, three brokers.
-    Latency,
-    /// 1,000 and 10,000 partitions.
-    Many,
-    /// A killed leader of 1,000 partitions.
-    Failover,
-    /// Bytes that growing and shrinking copies.
-    Move,
-    /// A Connect worker that copies a file into a topic, and back.
-    Connect,
-    /// A Connect worker that copies a table into a topic, and back.
-    Jdbc,
-    /// A Streams worker beside Kafka Streams.
-    Streams,
-}
 
 /// Brokers and partitions that part `many` measures.
 const MANY: [(usize, i32); 3] = [(1, 1_000), (1, 10_000), (3, 1_000)];
@@ -179,6 +109,8 @@ fn main() -> Result<()> {
         latency: Figures::default(),
         many: Figures::default(),
         failover: Figures::default(),
+        secure: secure::Costs::new(rows(options.shrink * secure::SHRINK)),
+        connections: Figures::default(),
         moves: Figures::default(),
         compaction: Figures::default(),
         compact_mb: options.compact_mb,
@@ -279,6 +211,8 @@ impl Bench {
                     failover::measure(cluster, v, (&mut bench.report.failover, number))
                 })
             }),
+            Part::Secure => self.secure(subject, number),
+            Part::Connections => self.connections(subject, number),
             // Kafka's side of it is what its tool proposes for our brokers.
             Part::Move if number > 0 => Ok(()),
             Part::Move => self.moves(),
@@ -288,6 +222,32 @@ impl Bench {
             Part::Jdbc => self.jdbc(),
             Part::Streams => self.streams(subject),
         }
+    }
+
+    fn secure(&mut self, subject: &dyn Subject, number: usize) -> Result<()> {
+        if number == 0 {
+            self.report.secure.measure_decisions()?;
+        }
+        let listeners = &Listeners::new(self.work.path())?;
+        self.on(subject, &secure::plan(listeners), |bench, cluster| {
+            let clients = (listeners, &bench.tools, bench.work.path());
+            secure::measure(cluster, clients, (&mut bench.report.secure, number))
+        })
+    }
+
+    fn connections(&mut self, subject: &dyn Subject, number: usize) -> Result<()> {
+        for case in connections::Case::ALL {
+            let listeners = &Listeners::new(self.work.path())?;
+            let measured = self.on(subject, &connections::plan(listeners), |bench, cluster| {
+                let what = (case, listeners, bench.options.shrink);
+                connections::measure(cluster, what, (&mut bench.report.connections, number))
+            });
+            // A broker may run out of memory or descriptors: that is a result as well.
+            if let Err(error) = measured {
+                self.report.connections.failed(case.name(), subject.name(), &error);
+            }
+        }
+        Ok(())
     }
 
     fn connect(&mut self, number: usize) -> Result<()> {

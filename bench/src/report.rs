@@ -19,6 +19,8 @@ pub(crate) struct Report {
     pub(crate) latency: Figures,
     pub(crate) many: Figures,
     pub(crate) failover: Figures,
+    pub(crate) secure: crate::secure::Costs,
+    pub(crate) connections: Figures,
     pub(crate) moves: Figures,
     pub(crate) compaction: Figures,
     /// MB that are compacted.
@@ -37,7 +39,7 @@ impl Report {
         let image = self.image_size.as_ref().map(|size| Section::new("Image", format!("{size}.")));
         let parts = [self.single(), self.three(), self.compaction(), self.latency()];
         let more = [self.many(), self.failover(), self.moves(), self.connect(), self.jdbc(), image];
-        parts.into_iter().chain(more).flatten().collect()
+        parts.into_iter().chain([self.secure(), self.connections()]).chain(more).flatten().collect()
     }
 
     fn section(&self, heading: &str, part: &str, text: &str, tables: &str) -> Section {
@@ -133,6 +135,16 @@ impl Report {
             failover::HEARTBEAT_MS,
         );
         Some(self.section("Failover", "failover", &text, &table))
+    }
+
+    fn secure(&self) -> Option<Section> {
+        let (text, tables) = self.secure.text_and_tables()?;
+        Some(self.section("TLS, SCRAM and ACLs", "secure", &text, &tables))
+    }
+
+    fn connections(&self) -> Option<Section> {
+        let table = table_of(&self.connections, "connections")?;
+        Some(self.section("Connections", "connections", &crate::connections::text(), &table))
     }
 
     fn moves(&self) -> Option<Section> {

@@ -21,22 +21,38 @@ pub(crate) struct Plan {
     pub(crate) nodes: usize,
     /// Broker settings that both subjects get.
     pub(crate) settings: Vec<(&'static str, String)>,
+    /// Those of a single broker beside its plain one.
+    pub(crate) listeners: Vec<Listener>,
+}
+
+/// A listener that has the name of its security protocol.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Listener {
+    pub(crate) protocol: &'static str,
+    pub(crate) port: u16,
 }
 
 impl Plan {
     /// One broker as it is shipped.
     pub(crate) fn single() -> Self {
-        Self { nodes: 1, settings: Vec::new() }
+        Self { nodes: 1, settings: Vec::new(), listeners: Vec::new() }
     }
 
     /// Three brokers, each of them a voter of the quorum.
     pub(crate) fn three() -> Self {
-        Self { nodes: 3, settings: vec![("min.insync.replicas", "2".to_owned())] }
+        Self { nodes: 3, settings: vec![("min.insync.replicas", "2".to_owned())], ..Self::single() }
     }
 
     /// Replicas of every topic.
     pub(crate) fn replicas(&self) -> usize {
         self.nodes
+    }
+
+    /// The listeners for clients as a value of `listeners`, with the plain one at this port.
+    pub(crate) fn listeners_with(&self, port: u16) -> String {
+        let url = |of: &Listener| format!("{}://127.0.0.1:{}", of.protocol, of.port);
+        let plain = Listener { protocol: "PLAINTEXT", port };
+        [plain].iter().chain(&self.listeners).map(url).collect::<Vec<_>>().join(",")
     }
 
     /// The broker settings as lines of a properties file.

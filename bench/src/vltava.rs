@@ -83,6 +83,9 @@ impl Vltava {
     /// What the brokers of a cluster are given beyond `plan`.
     fn properties(plan: &Plan, ports: &[u16]) -> String {
         let mut text = format!("log.flush.before.ack=false\n{}", plan.properties());
+        if !plan.listeners.is_empty() {
+            text.push_str(&format!("listeners={}\n", plan.listeners_with(ports[0])));
+        }
         if plan.nodes > 1 {
             let voters = (1..).zip(ports).map(|(id, port)| format!("{id}@127.0.0.1:{port}"));
             let voters = voters.collect::<Vec<_>>().join(",");

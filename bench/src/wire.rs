@@ -26,8 +26,8 @@ use protocol::{Request, Str, frame};
 /// Versions that both brokers serve.
 const CREATE_TOPICS_VERSION: i16 = 5;
 const LIST_OFFSETS_VERSION: i16 = 5;
-const PRODUCE_VERSION: i16 = 9;
-const METADATA_VERSION: i16 = 9;
+pub(crate) const PRODUCE_VERSION: i16 = 9;
+pub(crate) const METADATA_VERSION: i16 = 9;
 const ALTER_CONFIGS_VERSION: i16 = 1;
 /// Kafka's number for topics among what has settings.
 const TOPIC_RESOURCE: i8 = 2;

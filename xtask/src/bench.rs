@@ -16,7 +16,7 @@ pub(crate) struct Args {
     /// Counted runs of each row and broker [default: 3, and 1 of streams]
     #[arg(long)]
     runs: Option<usize>,
-    /// Only these parts: single, three, compact, latency, many, failover, move, connect, jdbc, streams
+    /// Only these parts: single, three, compact, latency, many, failover, secure, connections, move, connect, jdbc, streams
     #[arg(long, value_delimiter = ',')]
     part: Vec<String>,
     /// Only rows whose name contains this; of streams, any of several separated by commas

@@ -40,7 +40,7 @@ use crate::server::Plan;
 
 /// One broker, at which a new group does not wait for further members.
 pub(crate) fn plan() -> Plan {
-    Plan { nodes: 1, settings: vec![("group.initial.rebalance.delay.ms", "0".to_owned())] }
+    Plan { settings: vec![("group.initial.rebalance.delay.ms", "0".to_owned())], ..Plan::single() }
 }
 
 /// Measures the chosen rows once. One that fails is noted in the report.

@@ -1,0 +1,70 @@
+//! The time of a request on an established connection while other clients reconnect as fast as they can.
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, ensure};
+
+use super::Stage;
+use crate::crowd::Crowd;
+use crate::wire::Wire;
+
+pub(super) const CLIENTS: u64 = 200;
+const WARM_UP: Duration = Duration::from_secs(3);
+const CALM: Duration = Duration::from_secs(2);
+const STORM: Duration = Duration::from_secs(5);
+/// From an answer to the next request.
+const INTERVAL: Duration = Duration::from_millis(1);
+
+pub(super) fn measure(stage: &mut Stage<'_>, crowd: &Crowd) -> Result<()> {
+    let mut wire = Wire::connect(&stage.cluster.bootstrap)?;
+    during_storm(stage, crowd, &mut wire, WARM_UP)?;
+    std::thread::sleep(super::PAUSE);
+    let calm = request_times(&mut wire, CALM)?;
+    let (times, connections) = during_storm(stage, crowd, &mut wire, STORM)?;
+    ensure!(connections > 0, "no new connection was served in {STORM:?}");
+    let lines = [
+        ("a request before the storm, p50", percentile(&calm, 50)),
+        ("a request before the storm, p99", percentile(&calm, 99)),
+        ("a request in the storm, p50", percentile(&times, 50)),
+        ("a request in the storm, p99", percentile(&times, 99)),
+        ("a request in the storm, the slowest", percentile(&times, 100)),
+    ];
+    for (name, seconds) in lines {
+        stage.figures.add(name, 1e3, 2, " ms", stage.subject, seconds);
+    }
+    let rate = connections as f64 / STORM.as_secs_f64();
+    stage.figures.add("connections served in the storm", 1.0, 0, "/s", stage.subject, rate);
+    Ok(())
+}
+
+/// The times of requests, and how many new connections were served meanwhile.
+fn during_storm(
+    stage: &Stage<'_>,
+    crowd: &Crowd,
+    wire: &mut Wire,
+    duration: Duration,
+) -> Result<(Vec<Duration>, usize)> {
+    let (crowd, clients) = (crowd.clone(), stage.shrunk(CLIENTS));
+    // On other threads than this one, whose requests would else wait for the clients' handshakes.
+    let storm =
+        stage.runtime.spawn(async move { crowd.reconnect(clients, duration, usize::MAX).await });
+    let times = request_times(wire, duration)?;
+    Ok((times, stage.runtime.block_on(storm)??))
+}
+
+/// Sorted, and at least one.
+fn request_times(wire: &mut Wire, duration: Duration) -> Result<Vec<Duration>> {
+    let (mut times, began) = (Vec::new(), Instant::now());
+    while times.is_empty() || began.elapsed() < duration {
+        let asked = Instant::now();
+        wire.brokers()?;
+        times.push(asked.elapsed());
+        std::thread::sleep(INTERVAL);
+    }
+    times.sort();
+    Ok(times)
+}
+
+fn percentile(sorted: &[Duration], percent: usize) -> f64 {
+    sorted[(sorted.len() - 1) * percent / 100].as_secs_f64()
+}
