@@ -20,12 +20,12 @@ const DEADLINE: Duration = Duration::from_secs(120);
 /// The label and value of each bar, from top to bottom.
 type Bars = Vec<(String, u64)>;
 
-/// Waits until the script, given `url`, shows these orders: at most ten products, in at most ten minutes.
-pub fn wait_until_it_shows(url: &str, orders: &str) -> Result<()> {
+/// Waits until the script, given these arguments, shows these orders: at most ten products, in at most ten minutes.
+pub fn wait_until_it_shows(arguments: &[&str], orders: &str) -> Result<()> {
     let expected = expected(orders)?;
     wait::until("the dashboard", DEADLINE, || {
         let mut script = Command::new(repository("examples/dashboard/dashboard.py"));
-        let shown = process::run(script.arg(url).env("PYTHONUTF8", "1"), "")?;
+        let shown = process::run(script.args(arguments).env("PYTHONUTF8", "1"), "")?;
         ensure!(bars(&shown) == expected, "it shows\n{shown}and not {expected:?}");
         Ok(())
     })

@@ -8,3 +8,7 @@ spec:
     name: demo
   image: anagrams:1
   replicas: 2
+  # The operator cannot see in the image which topics the workers need rights to.
+  access:
+    reads: [lines]
+    writes: [anagram-counts]

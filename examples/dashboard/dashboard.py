@@ -3,28 +3,29 @@
 
 import argparse
 import json
+import ssl
 import sys
 import time
 from datetime import datetime, timezone
 from urllib.error import HTTPError
 from urllib.parse import urlencode
-from urllib.request import ProxyHandler, build_opener
+from urllib.request import HTTPSHandler, ProxyHandler, build_opener
 
 ROWS = 10
 BAR = 40
 CLEAR = "\033[H\033[J"
 
 
-def get(url, **parameters):
-    with build_opener(ProxyHandler({})).open(f"{url}?{urlencode(parameters)}", timeout=10) as answer:
+def get(client, url, **parameters):
+    with client.open(f"{url}?{urlencode(parameters)}", timeout=10) as answer:
         return json.load(answer)
 
 
-def all_rows(url):
-    page = get(url, limit=1000)
+def all_rows(client, url):
+    page = get(client, url, limit=1000)
     yield from page["rows"]
     while "next" in page:
-        page = get(url, limit=1000, after=page["next"])
+        page = get(client, url, limit=1000, after=page["next"])
         yield from page["rows"]
 
 
@@ -43,10 +44,10 @@ def minute(row):
     return datetime.fromtimestamp(row["window"]["start"] / 1000, timezone.utc).strftime("%Y-%m-%dT%H:%M")
 
 
-def dashboard(url):
-    products = [(row["key"], row["value"]) for row in all_rows(f"{url}/stores/revenue/range")]
+def dashboard(client, url):
+    products = [(row["key"], row["value"]) for row in all_rows(client, f"{url}/stores/revenue/range")]
     products.sort(key=lambda product: (-product[1], product[0]))
-    latest = get(f"{url}/stores/orders-per-minute/windows/all", order="desc", limit=ROWS)["rows"]
+    latest = get(client, f"{url}/stores/orders-per-minute/windows/all", order="desc", limit=ROWS)["rows"]
     minutes = [(minute(row), row["value"]) for row in reversed(latest)]
     return chart("Revenue in cents", products[:ROWS]) + "\n\n" + chart("Orders per minute", minutes)
 
@@ -54,11 +55,18 @@ def dashboard(url):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("url", nargs="?", default="http://127.0.0.1:7070", help="the app's query port")
-    url = parser.parse_args().url.rstrip("/").removesuffix("/stores")
+    parser.add_argument("--cacert", help="for https: ca.crt of a User's Secret")
+    parser.add_argument("--cert", help="for https: keystore.pem of that Secret")
+    arguments = parser.parse_args()
+    tls = ssl.create_default_context(cafile=arguments.cacert)
+    if arguments.cert:
+        tls.load_cert_chain(arguments.cert)
+    client = build_opener(ProxyHandler({}), HTTPSHandler(context=tls))
+    url = arguments.url.rstrip("/").removesuffix("/stores")
     url = url if "://" in url else f"http://{url}"
     while True:
         try:
-            text, failed = dashboard(url), False
+            text, failed = dashboard(client, url), False
         except HTTPError as error:  # 503 while a partition moves to another worker
             text, failed = printable(f"{url}: {error.code} {error.read().decode(errors='replace')}"), True
         except OSError as error:

@@ -13,6 +13,15 @@ use crate::operator;
 
 /// Of `orders`, and of the two repartition topics.
 const TASKS: usize = 3 * 4;
+const USER: &str = "\
+apiVersion: vltava.dev/v1alpha1
+kind: User
+metadata: {name: dashboard}
+spec:
+  clusterRef: {name: demo}
+  authentication: {type: tls}
+  acls: [{resource: {type: group, name: shop}, operations: [DescribeConfigs]}]
+";
 
 #[test]
 fn the_dashboard_is_fed_through_the_query_service() -> Result<()> {
@@ -20,15 +29,17 @@ fn the_dashboard_is_fed_through_the_query_service() -> Result<()> {
     Namespace::run("dashboard", |namespace| {
         let folder = repository("examples/dashboard");
         namespace.apply_folder(&folder)?;
+        namespace.apply(USER)?;
         namespace.wait_until_ready()?;
         app::wait_for_state(namespace, "shop", 2, TASKS)?;
 
-        // The API server's proxy chooses a pod of the Service for each request.
-        let (address, dir) = (vltava::free_address()?, tempfile::tempdir()?);
-        let mut proxy = Command::new("kubectl");
-        proxy.args(["proxy", "--port", &address.port().to_string()]);
-        let _proxy = Server::start(proxy, &dir.path().join("proxy.log"))?.listens_on(address)?;
-        let base = format!("http://{address}/api/v1/namespaces/{}", namespace.name());
+        let dir = tempfile::tempdir()?;
+        let save = |key: &str| -> Result<String> {
+            let file = dir.path().join(key);
+            std::fs::write(&file, namespace.secret("dashboard", key)?)?;
+            Ok(file.display().to_string())
+        };
+        let (trusted, own) = (save("ca.crt")?, save("keystore.pem")?);
 
         let mut orders = String::new();
         for more in [&std::fs::read_to_string(folder.join(INPUT))?, LATER_ORDER] {
@@ -36,7 +47,15 @@ fn the_dashboard_is_fed_through_the_query_service() -> Result<()> {
             namespace.exec("connect", &["file", "append", &file], more)?;
             orders.push_str(more);
             for target in ["services/shop-query", "pods/shop-streams-0", "pods/shop-streams-1"] {
-                dashboard::wait_until_it_shows(&format!("{base}/{target}:7070/proxy"), &orders)?;
+                let address = vltava::free_address()?;
+                let mut forward = Command::new("kubectl");
+                forward.args(["--namespace", namespace.name(), "port-forward", target]);
+                forward.arg(format!("{}:7070", address.port()));
+                let log = dir.path().join("forward.log");
+                let _forward = Server::start(forward, &log)?.listens_on(address)?;
+                let url = format!("https://localhost:{}", address.port());
+                let arguments = [&*url, "--cacert", &trusted, "--cert", &own];
+                dashboard::wait_until_it_shows(&arguments, &orders)?;
             }
         }
         Ok(())
