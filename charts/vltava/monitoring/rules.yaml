@@ -118,6 +118,13 @@ groups:
         annotations:
           summary: '{{ $value }} objects of kind {{ $labels.kind }} wait for a person.'
           runbook_url: docs/alerts.md#vltavaobjectsstalled
+      - alert: VltavaClusterNotReady
+        expr: max(vltava_operator_objects{kind="Cluster",state="working"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} Clusters are not ready.'
+          runbook_url: docs/alerts.md#vltavaclusternotready
       - alert: VltavaReconcilesFail
         expr: sum by (kind) (rate(vltava_operator_reconciles_total{result="error"}[10m])) > 0
         for: 30m

@@ -22,7 +22,7 @@ super::kind::cluster! {
         /// Broker configuration, by Kafka's keys, such as `auto.create.topics.enable` or `log.retention.hours`.
         /// Addresses, ids, racks and folders are the operator's and may not be set here. From three brokers on, unless
         /// `default.replication.factor` is set, it is 3, and so is that of the offsets topic, with
-        /// `min.insync.replicas` 2. Keys that running brokers take up, such as `log.retention.ms`, are set without a restart. Another
+        /// `min.insync.replicas` 2. Some keys, such as `message.max.bytes`, are set without a restart. Another
         /// change restarts the brokers, one at a time, when they say that it is safe.
         #[serde(
             default,

@@ -49,18 +49,20 @@ fn next(object: &Connector, found: Option<&Connect>) -> Option<Connect> {
     is_due.then(|| Connect { spec, ..found.clone() })
 }
 
-/// Image, configuration but for the config topic, and settings of pods but for their placement stay as whoever may edit the Connect has set them.
+/// Image, configuration but for the config topic, and settings of pods stay as whoever may edit the Connect has set them. A Connector
+/// that has `workers.pod` decides the placement.
 fn spec(object: &Connector, workers: &Workers, found: Option<&ConnectSpec>) -> ConnectSpec {
     let mut spec = found.cloned().unwrap_or_else(|| ConnectSpec::new(workers.cluster_ref.clone()));
     spec.cluster_ref = workers.cluster_ref.clone();
     spec.replicas = workers.replicas;
     spec.storage = workers.storage.clone();
     spec.resources.clone_from(&workers.resources);
-    let (mut pod, placement) =
-        (spec.pod.unwrap_or_default(), workers.pod.clone().unwrap_or_default());
-    pod.node_selector = placement.node_selector;
-    pod.topology_spread_constraints = placement.topology_spread_constraints;
-    spec.pod = (pod != PodSettings::default()).then_some(pod);
+    if let Some(placement) = workers.pod.clone() {
+        let mut pod = spec.pod.take().unwrap_or_default();
+        pod.node_selector = placement.node_selector;
+        pod.topology_spread_constraints = placement.topology_spread_constraints;
+        spec.pod = (pod != PodSettings::default()).then_some(pod);
+    }
     spec.config.insert(CONFIG_TOPIC.to_owned(), config_topic(object));
     spec
 }

@@ -1,7 +1,13 @@
 //! Broker configs that the operator changes without a restart.
 //!
-//! Each may be a cluster-wide default in Kafka, and running brokers take it up. `min.insync.replicas` is not among them: its default
-//! depends on the number of brokers and on other keys, and changes by a roll with them. Nor are the rates of moves, which Rebalances set.
+//! Each may be a cluster-wide default in Kafka, and running brokers take it up. Some such keys are left to a roll all the same:
+//!
+//! - Keys that together decide which records are kept. A broker that has half of an edit may delete records that both specs keep.
+//! - Limits of connections: one that refuses the operator could not be corrected.
+//! - `producer.id.expiration.ms`: brokers of earlier releases accept the default and do not use it.
+//! - `min.insync.replicas`: its default depends on the number of brokers and on other keys.
+//!
+//! The rates of moves are not here either: Rebalances set them.
 
 const KEYS: &[&str] = &[
     "compression.gzip.level",
@@ -11,31 +17,19 @@ const KEYS: &[&str] = &[
     "group.streams.assignment.interval.ms",
     "log.cleaner.backoff.ms",
     "log.cleaner.dedupe.buffer.size",
-    "log.cleaner.delete.retention.ms",
     "log.cleaner.io.max.bytes.per.second",
-    "log.cleaner.max.compaction.lag.ms",
     "log.cleaner.min.cleanable.ratio",
-    "log.cleaner.min.compaction.lag.ms",
-    "log.cleanup.policy",
     "log.flush.interval.messages",
     "log.flush.interval.ms",
     "log.index.interval.bytes",
     "log.index.size.max.bytes",
     "log.message.timestamp.after.max.ms",
     "log.message.timestamp.before.max.ms",
-    "log.message.timestamp.type",
-    "log.retention.bytes",
-    "log.retention.ms",
     "log.roll.jitter.ms",
     "log.roll.ms",
     "log.segment.bytes",
-    "max.connection.creation.rate",
-    "max.connections",
-    "max.connections.per.ip",
-    "max.connections.per.ip.overrides",
     "message.max.bytes",
     "num.replica.fetchers",
-    "producer.id.expiration.ms",
     "transaction.partition.verification.enable",
     "unclean.leader.election.enable",
 ];

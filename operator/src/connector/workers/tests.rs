@@ -39,6 +39,16 @@ fn a_change_keeps_what_others_have_set() {
 }
 
 #[test]
+fn the_placement_of_a_connect_stays_unless_the_connector_has_one() {
+    let mut found = made();
+    found.spec.pod = serde_json::from_value(json!({"nodeSelector": {"pool": "a"}})).unwrap();
+    assert_eq!(next(&with_workers("u", 1), Some(&found)), None);
+    let workers = json!({"clusterRef": {"name": "demo"}, "replicas": 1, "pod": {}});
+    let anywhere = connector("out", "u", json!({"workers": workers}));
+    assert_eq!(next(&anywhere, Some(&found)), Some(made()));
+}
+
+#[test]
 fn a_connector_that_is_created_again_does_not_find_the_old_config() {
     let again = next(&with_workers("later", 1), None).unwrap();
     assert_eq!(made().spec.config[CONFIG_TOPIC], "connect-out-workers-configs-u");

@@ -1,6 +1,6 @@
 use super::*;
 
-const TIME: &str = "log.retention.ms";
+const TIME: &str = "log.roll.ms";
 const SIZE: &str = "message.max.bytes";
 
 fn map(entries: &[(&str, &str)]) -> Map {
@@ -68,9 +68,9 @@ fn a_key_of_the_file_changes_without_a_restart_and_goes_with_one() {
 
 #[test]
 fn brokers_that_restart_anyway_find_every_key_in_their_file() {
-    let mut cluster = Running::new(&[("log.retention.hours", "100000")]);
-    assert!(cluster.edit(&[(TIME, "-1")]));
-    assert_eq!(cluster.record.file(map(&[(TIME, "-1")])), map(&[(TIME, "-1")]));
+    let mut cluster = Running::new(&[("log.roll.hours", "100000")]);
+    assert!(cluster.edit(&[(TIME, "5")]));
+    assert_eq!(cluster.record.file(map(&[(TIME, "5")])), map(&[(TIME, "5")]));
 }
 
 #[test]
@@ -80,7 +80,53 @@ fn what_somebody_else_has_set_stays() {
     cluster.defaults = theirs.clone();
     cluster.edit(&[(TIME, "1")]);
     let remark = cluster.record.plan(&theirs, true).verdict().unwrap();
-    assert!(remark.message().ends_with("overrides spec.config: log.retention.ms"));
+    assert!(remark.message().ends_with("overrides spec.config: log.roll.ms"));
     cluster.edit(&[]);
     assert_eq!(cluster.defaults, theirs);
+}
+
+/// Adds a key, changes it and takes it away: each restarts the brokers, and none makes a default.
+fn assert_is_left_to_a_roll(key: &str) {
+    let mut cluster = Running::new(&[]);
+    for config in [vec![(key, "1")], vec![(key, "2")], Vec::new()] {
+        assert!(cluster.edit(&config), "{key}");
+        assert_eq!(cluster.record.file(map(&config)), map(&config));
+        assert!(cluster.defaults.is_empty(), "{key}");
+    }
+}
+
+#[test]
+fn a_broker_gets_all_keys_that_decide_what_is_kept_at_once() {
+    let mut cluster = Running::new(&[]);
+    cluster.edit(&[("log.cleanup.policy", "compact")]);
+    assert!(cluster.edit(&[("log.cleanup.policy", "delete"), ("log.retention.hours", "100000")]));
+    assert_eq!(cluster.defaults, map(&[]), "brokers with the old hours must not delete");
+    for key in [
+        "log.cleaner.delete.retention.ms",
+        "log.cleaner.max.compaction.lag.ms",
+        "log.cleaner.min.compaction.lag.ms",
+        "log.cleanup.policy",
+        "log.message.timestamp.type",
+        "log.retention.bytes",
+        "log.retention.ms",
+    ] {
+        assert_is_left_to_a_roll(key);
+    }
+}
+
+#[test]
+fn a_limit_of_connections_is_corrected_without_a_connection() {
+    for key in [
+        "max.connection.creation.rate",
+        "max.connections",
+        "max.connections.per.ip",
+        "max.connections.per.ip.overrides",
+    ] {
+        assert_is_left_to_a_roll(key);
+    }
+}
+
+#[test]
+fn a_key_that_earlier_brokers_read_only_from_their_file_restarts_them() {
+    assert_is_left_to_a_roll("producer.id.expiration.ms");
 }
