@@ -11,7 +11,7 @@ pub(super) struct Group {
 #[rustfmt::skip]
 pub(super) const GROUPS: &[Group] = &[
     Group {
-        reason: "It is for Kerberos, or for a part of Java's TLS or SASL that this broker does not have. The type of a store is seen from its content.",
+        reason: "It is for Kerberos, or for a part of Java's TLS or SASL that this broker does not have.",
         keys: &["ssl.", "sasl.", "security."],
     },
     Group {

@@ -52,15 +52,20 @@ impl Held {
 
     /// Gives clients the next password, which all brokers accept. Returns whether there was one.
     pub(super) fn publish(&mut self, object: &User, now: Timestamp) -> bool {
-        let overlap = object.spec.rotation.as_ref().and_then(|rotation| rotation.overlap_seconds);
-        let overlap = SignedDuration::from_secs(overlap.unwrap_or(DEFAULT_OVERLAP_S).into());
         let Proof::Password(password) = &mut self.proof else { return false };
-        let is_new = password.publish(now.checked_add(overlap).unwrap_or(now));
+        let is_new = password.publish(latest_overlap_end(object, now));
         if is_new {
             self.issued_at = now;
         }
         is_new
     }
+}
+
+/// When an overlap ends that begins now.
+fn latest_overlap_end(object: &User, now: Timestamp) -> Timestamp {
+    let overlap = object.spec.rotation.as_ref().and_then(|rotation| rotation.overlap_seconds);
+    let overlap = SignedDuration::from_secs(overlap.unwrap_or(DEFAULT_OVERLAP_S).into());
+    now.checked_add(overlap).unwrap_or(now)
 }
 
 /// `given` is what the Secret that `passwordSecret` names has.
@@ -90,6 +95,8 @@ pub(super) fn next(
     held.rotated_for = asked.or(held.rotated_for);
     match &mut held.proof {
         Proof::Password(password) => {
+            let latest = latest_overlap_end(object, now);
+            password.overlap_end = password.overlap_end.map(|end| end.min(latest));
             password.end_overlap(now);
             if let Some(given) = given {
                 password.change_to(given);
