@@ -20,7 +20,7 @@ use crate::rows::{Load, PARTITIONS, Row};
 use crate::server::{Cluster, Plan};
 use crate::wire::Wire;
 
-/// Each row runs six times against a broker, so it has fewer records than in the part `single`.
+/// Each row runs seven times against a broker, so it has fewer records than in the part `single`.
 pub(crate) const SHRINK: u64 = 5;
 /// Each adds one thing to the one before it.
 const SETTINGS: [&str; 4] = ["plain", "TLS", "TLS, SCRAM", "TLS, SCRAM, ACLs"];
@@ -54,7 +54,7 @@ pub(crate) fn measure(
     let all = [plain, listeners.tls(), listeners.login(SUPER_USER), listeners.login(acls::USER)];
     let [plain, tls, login, with_acls] = &all;
     stage.add_users_and_acls()?;
-    for (name, access) in [("warm-plain", plain), ("warm-secure", with_acls)] {
+    for (name, access) in [("warm-plain", plain), ("warm-tls", tls), ("warm-acls", with_acls)] {
         costs.rows.iter().try_for_each(|row| stage.run(&warm_up(row), name, access).map(drop))?;
     }
     stage.check_refusal(with_acls)?;
