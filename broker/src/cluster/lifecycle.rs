@@ -177,7 +177,7 @@ impl Lifecycle {
             drop(image);
             tokio::time::sleep(self.heartbeat_interval).await;
         }
-        std::future::pending().await
+        std::future::pending::<()>().await;
     }
 
     fn request(&self, broker: &Broker, incarnation_id: Uuid) -> BrokerRegistrationRequest {

@@ -11,6 +11,8 @@ const FRAME_STEP_BYTES: usize = 64 * 1024;
 const STALLED_FRAME: Duration = Duration::from_secs(30);
 /// The same while other requests need its memory.
 const STALLED_NEEDED_FRAME: Duration = Duration::from_secs(5);
+/// How long a response may stay unread, also where idle connections are never closed.
+const LONGEST_UNREAD: Duration = Duration::from_secs(600);
 /// The next look where nothing is due.
 const FAR: Duration = Duration::from_secs(3_600);
 
@@ -83,7 +85,7 @@ impl Deadlines {
             Err(CloseReason::NoLogin)
         } else if is_over(frame.map(|since| since + frame_limit)) {
             Err(CloseReason::StalledFrame)
-        } else if is_over(reader.and_then(|since| since.checked_add(self.max_idle))) {
+        } else if is_over(reader.map(|since| since + self.max_idle.min(LONGEST_UNREAD))) {
             Err(CloseReason::SlowReader)
         } else if is_over(idle.and_then(|since| since.checked_add(self.max_idle))) {
             Err(CloseReason::Idle)

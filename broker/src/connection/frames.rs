@@ -119,7 +119,7 @@ impl Frames {
         let read = tokio_util::io::poll_read_buf(Pin::new(stream), cx, &mut self.buffer);
         match read {
             Poll::Ready(Ok(count)) => {
-                (self.usual_read, self.is_busy) = (count.max(self.usual_read / 2), true)
+                (self.usual_read, self.is_busy) = (count.max(self.usual_read / 2), true);
             }
             Poll::Pending if !self.is_busy => self.release(),
             _ => {}

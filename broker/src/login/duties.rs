@@ -37,7 +37,10 @@ async fn add_initial_users(broker: &Broker) {
     }
     let image = broker.image();
     for (user, ..) in users.iter().filter(|of| image.credentials().get(&of.0, of.1).is_none()) {
-        tracing::warn!(?user, "--add-scram adds users once in a cluster's life, so not this one");
+        tracing::warn!(
+            ?user,
+            "this user of --add-scram does not exist: the flag adds users only once in a cluster's life"
+        );
     }
 }
 

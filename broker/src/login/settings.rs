@@ -89,7 +89,7 @@ impl ListenerLogin {
                 ));
             }
             (Mechanism::OauthBearer, _) => {
-                self.oauth = Some(Validator::of(&settings, jaas.as_ref())?)
+                self.oauth = Some(Validator::of(&settings, jaas.as_ref())?);
             }
             _ => {}
         }

@@ -113,10 +113,9 @@ pub(crate) fn validate(
 /// Whether a key would keep the workers from the brokers, or the operator from the workers: it wins over the file of their User.
 fn undoes_login(key: &str) -> bool {
     let of_client = ["admin.", "consumer.", "producer."].iter().find_map(|c| key.strip_prefix(c));
-    matches!(
-        of_client.unwrap_or(key),
-        "rest.authentication" | "rest.super.users" | "security.protocol"
-    )
+    let key = of_client.unwrap_or(key);
+    matches!(key, "rest.authentication" | "rest.super.users" | "security.protocol")
+        || ["ssl.keystore.", "ssl.truststore."].iter().any(|store| key.starts_with(store))
 }
 
 /// Topics of this group alone, with the broker's replication factor (-1), unless the spec says otherwise.

@@ -105,7 +105,7 @@ fn one_group(
     }
     Verdict::amend(move |access, response: &mut OffsetFetchResponse| match refused {
         Some(refused) if response.error_code == 0 || has_error_by_partition => {
-            response.topics.extend(refused)
+            response.topics.extend(refused);
         }
         Some(_) => {}
         None => response.topics.retain(|topic| access.allows(Describe, Topic, &topic.name)),

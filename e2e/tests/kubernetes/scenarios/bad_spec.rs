@@ -14,7 +14,7 @@ fn a_roll_to_a_spec_that_crashes_is_corrected() -> Result<()> {
     Scenario::run("bad-spec", 3, |scenario| {
         let brokers = &scenario.brokers;
         let before = brokers.pods()?;
-        brokers.apply(3, &[], &["log.segment.bytes: 'plenty'"])?;
+        brokers.apply(3, &[], &["num.partitions: 'plenty'"])?;
         let message = scenario.step("it crashes", || brokers.until_says("PodFailing", "pod "))?;
         eprintln!("{message}");
         let bad = before.iter().find(|pod| message.contains(&pod.name));

@@ -26,7 +26,7 @@ pub(crate) async fn expose(ctx: &Context, wanted: &mut Wanted, live: &Live) -> O
         return None;
     }
     let mut services = Vec::new();
-    let policy = keep_policy(ctx, wanted).await.map_err(|failure| failure.verdict());
+    let policy = keep_policy(ctx, wanted).await;
     let applied = keep_services(ctx, wanted, live, &mut services).await;
     services.extend(live.services.iter().cloned());
     let (listeners, cluster) = (&wanted.security.listeners, (&*wanted.name, &*wanted.namespace));
@@ -36,19 +36,31 @@ pub(crate) async fn expose(ctx: &Context, wanted: &mut Wanted, live: &Live) -> O
     policy.and(applied).err().or(waiting)
 }
 
-/// Policies add up. One that admitted plain clients, who may do everything, would open a cluster that its owner's policy keeps closed.
-async fn keep_policy(ctx: &Context, wanted: &Wanted) -> Result<(), ApiFailure> {
-    if wanted.security.stage == Stage::at(SecurityMode::Required) {
-        let policy = policy::policy(wanted, &ctx.config.own_namespace);
-        return api::apply(&ctx.client, Cluster::MANAGER, &policy).await.map(drop);
-    }
-    let name = names::common(&wanted.name);
-    match api::get::<NetworkPolicy>(&ctx.client, &wanted.namespace, &name).await? {
-        Some(policy) if policy.labels().contains_key(OWNER_KEY) => {
-            api::delete(&ctx.client, &policy).await
+/// Policies add up, so one that admits plain clients would open a cluster that its owner's policy keeps closed: it is created only once logins are
+/// required. It then stays until the cluster is open, because it may be all that admits the brokers to each other.
+async fn keep_policy(ctx: &Context, wanted: &Wanted) -> Result<(), Verdict> {
+    let (name, stage) = (names::common(&wanted.name), wanted.security.stage);
+    let is_required = stage == Stage::at(SecurityMode::Required);
+    let found = api::get::<NetworkPolicy>(&ctx.client, &wanted.namespace, &name).await;
+    let kept = match found.map_err(|failure| failure.verdict())? {
+        Some(found) if !found.labels().contains_key(OWNER_KEY) => {
+            let text = format!(
+                "a protected cluster needs a NetworkPolicy {name} of its own: give yours another name"
+            );
+            return if is_required {
+                Err(Verdict::stalled(Reason::Conflict, text))
+            } else {
+                Ok(())
+            };
         }
-        _ => Ok(()),
-    }
+        Some(own) if stage == Stage::OPEN => api::delete(&ctx.client, &own).await,
+        None if !is_required => Ok(()),
+        _ => {
+            let policy = policy::policy(wanted, &ctx.config.own_namespace);
+            api::apply(&ctx.client, Cluster::MANAGER, &policy).await.map(drop)
+        }
+    };
+    kept.map_err(|failure| failure.verdict())
 }
 
 /// Puts each Service into `applied` as the API server has it then.

@@ -1,9 +1,10 @@
-//! The NetworkPolicy of brokers that let nobody in without a login. Pure.
+//! The NetworkPolicy of protected brokers. Pure.
 //!
 //! Probes and `kubectl port-forward` come from the pod's own node, which no policy keeps out.
 
 use crds::cluster::listener::ListenerType;
 use crds::cluster::network::{Peer, Selector};
+use crds::cluster::security::SecurityMode;
 use k8s_openapi::api::networking::v1::{
     IPBlock, NetworkPolicy, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort,
     NetworkPolicySpec,
@@ -11,7 +12,7 @@ use k8s_openapi::api::networking::v1::{
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
-use super::{MTLS_PORT, SCRAM_PORT};
+use super::{MTLS_PORT, SCRAM_PORT, Stage};
 use crate::cluster::names;
 use crate::cluster::validate::Wanted;
 use crate::labels::{MANAGED_BY, Map};
@@ -24,11 +25,15 @@ pub(super) fn policy(wanted: &Wanted, operator_namespace: &str) -> NetworkPolicy
         ..pods(label("app.kubernetes.io/name", "vltava-operator"))
     };
     let workers = pods(label("app.kubernetes.io/managed-by", MANAGED_BY));
+    let mut for_clients = vec![SCRAM_PORT, MTLS_PORT];
+    if security.stage != Stage::at(SecurityMode::Required) {
+        for_clients.push(KAFKA_PORT);
+    }
     let mut rules = vec![
         rule(&[KAFKA_PORT, ADMIN_PORT], vec![pods(labels.label_selector()), operator.clone()]),
         // The operator tries the passwords of Users, and workers those of their callers.
-        rule(&[SCRAM_PORT, MTLS_PORT], vec![workers, operator]),
-        rule(&[SCRAM_PORT, MTLS_PORT], peers(&security.network.clients_from)),
+        rule(&for_clients, vec![workers, operator]),
+        rule(&for_clients, peers(&security.network.clients_from)),
         rule(&[ADMIN_PORT], peers(&security.network.metrics_from)),
     ];
     let reached = security.listeners.iter().filter(|l| l.type_ != ListenerType::PortForward);

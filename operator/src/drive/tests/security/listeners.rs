@@ -147,3 +147,26 @@ async fn the_operator_and_its_workers_reach_the_logins_whatever_clients_are_name
         assert!(admitted.contains(label), "{admitted}");
     }
 }
+
+#[tokio::test]
+async fn the_policy_stays_on_the_way_back_and_admits_plain_clients() {
+    let demo = Demo::new(json!({})).await;
+    demo.run(2).await;
+    assert!(!demo.is_open(9092));
+    let mut cluster = demo.api.get(&path::<Cluster>("demo")).unwrap();
+    cluster["spec"] = json!({"security": {"mode": "optional"}});
+    demo.api.put(&path::<Cluster>("demo"), cluster);
+    demo.run(2).await;
+    assert!(demo.is_open(9092) && demo.is_open(9093));
+}
+
+#[tokio::test]
+async fn a_policy_of_somebody_else_is_not_overwritten() {
+    let demo = Demo::new(json!({})).await;
+    let mut own = demo.api.get(POLICY).unwrap();
+    (own["metadata"]["labels"], own["spec"]["ingress"]) = (json!({}), json!([]));
+    demo.api.put(POLICY, own);
+    let status = demo.run(2).await;
+    assert!(status.to_string().contains("NetworkPolicy demo-broker of its own"), "{status}");
+    assert_eq!(demo.api.get(POLICY).unwrap()["spec"]["ingress"], json!([]));
+}
