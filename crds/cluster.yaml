@@ -35,6 +35,10 @@ spec:
       jsonPath: .status.readyReplicas
       name: Up
       type: integer
+    - description: Version that the brokers report.
+      jsonPath: .status.version
+      name: Version
+      type: string
     - description: Address for clients.
       jsonPath: .status.bootstrap
       name: Bootstrap
@@ -156,7 +160,8 @@ spec:
                   `log.retention.hours`. Addresses, ids, racks and folders are the operator's and
                   may not be set here. From three brokers on, unless `default.replication.factor` is
                   set, it is 3, and so is that of the offsets topic, with `min.insync.replicas` 2.
-                  A change restarts the brokers, one at a time, when they say that it is safe.
+                  Some keys, such as `message.max.bytes`, are set without a restart. Another change
+                  restarts the brokers, one at a time, when they say that it is safe.
                 maxProperties: 256
                 properties:
                   advertised.listeners:
@@ -475,11 +480,61 @@ spec:
               pod:
                 description: Labels, placement and other settings of the pods.
                 properties:
+                  affinity:
+                    description: >-
+                      As in a pod. The operator's own `podAntiAffinity`, which prefers a node for
+                      each pod, stays unless this has one.
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  annotations:
+                    additionalProperties:
+                      type: string
+                    description: Annotations of the pods, beside the operator's own.
+                    type: object
+                  imagePullSecrets:
+                    description: Secrets with which the image is pulled.
+                    items:
+                      description: A name in the same namespace.
+                      properties:
+                        name:
+                          description: Name of the object, in the same namespace.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    maxItems: 16
+                    type: array
                   labels:
                     additionalProperties:
                       type: string
                     description: Labels of the pods, beside the operator's own.
                     type: object
+                  nodeSelector:
+                    additionalProperties:
+                      type: string
+                    description: Labels that a node must have.
+                    type: object
+                  priorityClassName:
+                    description: Name of the pods' PriorityClass.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  tolerations:
+                    description: As in a pod.
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxItems: 64
+                    type: array
+                  topologySpreadConstraints:
+                    description: As in a pod. They replace the operator's own, which prefer an even spread.
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxItems: 16
+                    type: array
                 type: object
               rebalance:
                 description: How partitions move between the brokers, whatever they move for.
@@ -635,6 +690,11 @@ spec:
                 lastTransitionTime: "1970-01-01T00:00:00Z"
             description: What the object is, as the operator last saw it.
             properties:
+              availableImage:
+                description: >-
+                  The operator's default image, while brokers keep an earlier default. As the
+                  value of the annotation `vltava.dev/upgrade-to`, it moves them to it.
+                type: string
               bootstrap:
                 description: Address for clients inside Kubernetes, as `host:port`.
                 type: string
@@ -856,6 +916,11 @@ spec:
                 type: object
               selector:
                 description: Label selector of the brokers' pods.
+                type: string
+              version:
+                description: >-
+                  The version that the brokers reported when all of them last served; several are
+                  separated by commas.
                 type: string
               volumes:
                 description: Volumes of brokers that are or were. Once there is one, the storage class stays.

@@ -167,6 +167,24 @@ spec:
                     required:
                     - name
                     type: object
+                  pod:
+                    description: >-
+                      Where the workers run. Other settings of pods take the right to edit the
+                      Connect.
+                    properties:
+                      nodeSelector:
+                        additionalProperties:
+                          type: string
+                        description: Labels that a node must have.
+                        type: object
+                      topologySpreadConstraints:
+                        description: As in a pod. They replace the operator's own, which prefer an even spread.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        maxItems: 16
+                        type: array
+                    type: object
                   replicas:
                     default: 1
                     description: Number of workers, which share the connector's tasks.

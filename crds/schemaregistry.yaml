@@ -115,6 +115,65 @@ spec:
                 maxLength: 512
                 minLength: 1
                 type: string
+              pod:
+                description: Labels, placement and other settings of the pods.
+                properties:
+                  affinity:
+                    description: >-
+                      As in a pod. The operator's own `podAntiAffinity`, which prefers a node for
+                      each pod, stays unless this has one.
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  annotations:
+                    additionalProperties:
+                      type: string
+                    description: Annotations of the pods, beside the operator's own.
+                    type: object
+                  imagePullSecrets:
+                    description: Secrets with which the image is pulled.
+                    items:
+                      description: A name in the same namespace.
+                      properties:
+                        name:
+                          description: Name of the object, in the same namespace.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    maxItems: 16
+                    type: array
+                  labels:
+                    additionalProperties:
+                      type: string
+                    description: Labels of the pods, beside the operator's own.
+                    type: object
+                  nodeSelector:
+                    additionalProperties:
+                      type: string
+                    description: Labels that a node must have.
+                    type: object
+                  priorityClassName:
+                    description: Name of the pods' PriorityClass.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  tolerations:
+                    description: As in a pod.
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxItems: 64
+                    type: array
+                  topologySpreadConstraints:
+                    description: As in a pod. They replace the operator's own, which prefer an even spread.
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxItems: 16
+                    type: array
+                type: object
               replicas:
                 default: 1
                 description: >-

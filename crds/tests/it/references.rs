@@ -14,11 +14,11 @@ fn references(kind: &str, path: &str, schema: &Value, found: &mut BTreeSet<Strin
     for (name, field) in schema["properties"].as_object().into_iter().flatten() {
         let path = format!("{path}/{name}");
         let names_topic = name.to_lowercase().ends_with("topic") || name == "to";
+        let is_a_name = names_topic || name.ends_with("Secret");
+        let is_list_of_topics = name == "reads" || name == "writes";
         if name.ends_with("Ref") || name == "imagePullSecrets" {
             found.insert(format!("{kind} {path}/name"));
-        } else if name == "reads" || name == "writes" {
-            found.insert(format!("{kind} {path}"));
-        } else if (names_topic || name.ends_with("Secret")) && field["type"] == "string" {
+        } else if is_list_of_topics || (is_a_name && field["type"] == "string") {
             found.insert(format!("{kind} {path}"));
         }
         references(kind, &path, field, found);
