@@ -25,15 +25,18 @@ pub(super) fn policy(wanted: &Wanted, operator_namespace: &str) -> NetworkPolicy
         ..pods(label("app.kubernetes.io/name", "vltava-operator"))
     };
     let workers = pods(label("app.kubernetes.io/managed-by", MANAGED_BY));
-    let mut for_clients = vec![SCRAM_PORT, MTLS_PORT];
-    if security.stage != Stage::at(SecurityMode::Required) {
-        for_clients.push(KAFKA_PORT);
-    }
+    // Plain clients may do everything, so port 9092 never admits everybody.
+    let is_optional = security.stage != Stage::at(SecurityMode::Required);
+    let ports = |is_named: bool| match is_optional && is_named {
+        true => &[SCRAM_PORT, MTLS_PORT, KAFKA_PORT][..],
+        false => &[SCRAM_PORT, MTLS_PORT],
+    };
+    let clients = &security.network.clients_from;
     let mut rules = vec![
         rule(&[KAFKA_PORT, ADMIN_PORT], vec![pods(labels.label_selector()), operator.clone()]),
         // The operator tries the passwords of Users, and workers those of their callers.
-        rule(&for_clients, vec![workers, operator]),
-        rule(&for_clients, peers(&security.network.clients_from)),
+        rule(ports(true), vec![workers, operator]),
+        rule(ports(!clients.is_empty()), peers(clients)),
         rule(&[ADMIN_PORT], peers(&security.network.metrics_from)),
     ];
     let reached = security.listeners.iter().filter(|l| l.type_ != ListenerType::PortForward);

@@ -149,15 +149,20 @@ async fn the_operator_and_its_workers_reach_the_logins_whatever_clients_are_name
 }
 
 #[tokio::test]
-async fn the_policy_stays_on_the_way_back_and_admits_plain_clients() {
+async fn the_policy_stays_on_the_way_back_and_admits_only_plain_clients_that_are_named() {
     let demo = Demo::new(json!({})).await;
     demo.run(2).await;
     assert!(!demo.is_open(9092));
-    let mut cluster = demo.api.get(&path::<Cluster>("demo")).unwrap();
-    cluster["spec"] = json!({"security": {"mode": "optional"}});
-    demo.api.put(&path::<Cluster>("demo"), cluster);
+    change(&demo.api, "/spec", json!({"security": {"mode": "optional"}}));
     demo.run(2).await;
-    assert!(demo.is_open(9092) && demo.is_open(9093));
+    assert!(!demo.is_open(9092) && demo.is_open(9093));
+
+    let named = json!({"clientsFrom": [{"namespaceSelector": {"matchLabels": {"team": "shop"}}}]});
+    change(&demo.api, "/spec", json!({"security": {"mode": "optional", "networkPolicy": named}}));
+    demo.run(2).await;
+    let policy = demo.api.get(POLICY).unwrap();
+    let mut rules = policy["spec"]["ingress"].as_array().unwrap().iter().map(Value::to_string);
+    assert!(rules.any(|rule| rule.contains("team") && rule.contains("9092")), "{policy}");
 }
 
 #[tokio::test]
