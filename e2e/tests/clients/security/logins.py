@@ -77,9 +77,23 @@ def kafka_python_config(attempt):
     return {**config, **login, "sasl_mechanism": attempt["mechanism"]}
 
 
+def keep_last_answers():
+    """kafka-python drops what it reads together with the end of a connection, and every broker closes one right after a refusal."""
+    from kafka.net.transport import KafkaSSLTransport
+
+    receive = KafkaSSLTransport._sock_recv
+
+    def data_before_the_end(transport):
+        data, error = receive(transport)
+        return data, None if data else error
+
+    KafkaSSLTransport._sock_recv = data_before_the_end
+
+
 def kafka_python(attempt):
     from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 
+    keep_last_answers()
     producer = KafkaProducer(**kafka_python_config(attempt))
     offset = producer.send(TOPIC, attempt["name"].encode()).get(DEADLINE_S).offset
     consumer = KafkaConsumer(**kafka_python_config(attempt), consumer_timeout_ms=DEADLINE_S * 1000)

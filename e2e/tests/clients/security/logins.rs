@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use e2e::process;
 use serde_json::{Value, json};
 
@@ -11,6 +11,8 @@ use super::brokers::{ALLOWED_URLS, Make, with_both};
 use super::secrets;
 use super::site::{PASSWORD, Site};
 use crate::java::Java;
+
+const TRIES: usize = 4;
 
 /// How an attempt ends.
 #[derive(Debug, Clone, Copy)]
@@ -121,27 +123,38 @@ fn attempts(site: &Site, client: &str, (token, hmac): &(String, String)) -> Vec<
     attempts
 }
 
-/// Makes the attempts, and returns the client's report.
+/// Makes the attempts, and returns how each has ended. A client that writes to a connection which the broker has just closed reports that
+/// instead of the refusal, so an attempt that fails in another way than expected is made again.
 fn check(
     site: &Site,
     client: &str,
     refusals: [&str; 3],
     attempts: &[(Value, End)],
 ) -> Result<String> {
-    let input = Value::from_iter(attempts.iter().map(|(attempt, _)| attempt.clone()));
-    let report = process::run(&mut driver(site, client)?, &input.to_string())?;
-    for (attempt, end) in attempts {
-        let name = format!("{}\t", attempt["name"].as_str().unwrap_or_default());
-        let outcome = report.lines().find_map(|line| line.strip_prefix(&name)).unwrap_or_default();
-        let is_expected = match end {
-            End::Served => outcome == "ok",
-            End::LoginRefused => outcome.contains(refusals[0]),
-            End::CertificateRefused => outcome.contains(refusals[1]),
-            End::NoRight => outcome.contains(refusals[2]),
-        };
-        ensure!(is_expected, "{name}should be {end:?}:\n{report}");
+    let (mut left, mut ended, mut report) = (attempts.to_vec(), Vec::new(), String::new());
+    for _ in 0..TRIES {
+        let input = Value::from_iter(left.iter().map(|(attempt, _)| attempt.clone()));
+        report = process::run(&mut driver(site, client)?, &input.to_string())?;
+        // Java's log is between them.
+        let lines: Vec<&str> = report.lines().filter(|line| line.starts_with(client)).collect();
+        ensure!(lines.len() == left.len(), "{report}");
+        for ((attempt, end), line) in std::mem::take(&mut left).into_iter().zip(lines) {
+            let is_served = line.ends_with("\tok");
+            ensure!(is_served == matches!(end, End::Served), "{line}: it should be {end:?}");
+            let is_expected = match end {
+                End::Served => true,
+                End::LoginRefused => line.contains(refusals[0]),
+                End::CertificateRefused => line.contains(refusals[1]),
+                End::NoRight => line.contains(refusals[2]),
+            };
+            if is_expected { ended.push(line.to_owned()) } else { left.push((attempt, end)) }
+        }
+        if left.is_empty() {
+            ended.sort();
+            return Ok(ended.join("\n"));
+        }
     }
-    Ok(report)
+    bail!("{client} does not report {refusals:?}:\n{report}")
 }
 
 fn driver(site: &Site, client: &str) -> Result<Command> {
