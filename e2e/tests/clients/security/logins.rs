@@ -136,7 +136,8 @@ fn check(
         let input = Value::from_iter(left.iter().map(|(attempt, _)| attempt.clone()));
         report = process::run(&mut driver(site, client)?, &input.to_string())?;
         // Java's log is between them.
-        let lines: Vec<&str> = report.lines().filter(|line| line.starts_with(client)).collect();
+        let lines: Vec<&str> =
+            report.lines().filter(|line| line.split(' ').next() == Some(client)).collect();
         ensure!(lines.len() == left.len(), "{report}");
         for ((attempt, end), line) in std::mem::take(&mut left).into_iter().zip(lines) {
             let is_served = line.ends_with("\tok");
