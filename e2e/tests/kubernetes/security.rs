@@ -56,8 +56,9 @@ fn an_open_cluster_is_protected_and_its_credentials_are_replaced_under_load() ->
 
         let by_password = checker("rotated", Login::Password)?;
         scan.note_secrets(namespace)?;
-        credentials::rotate_password(namespace, "rotated")?;
-        finish(by_password, "secured: password")?;
+        credentials::rotate_password(namespace, "rotated", || {
+            finish(by_password, "secured: password")
+        })?;
 
         let pods = Brokers::of(namespace, NAME).pods()?;
         credentials::renew_and_replace_authority(namespace)?;

@@ -11,7 +11,11 @@ use serde_json::Value;
 use super::{DEADLINE, NAME};
 
 /// Both passwords work during the overlap, and the old one is refused after it.
-pub(super) fn rotate_password(namespace: &Namespace, name: &str) -> Result<()> {
+pub(super) fn rotate_password(
+    namespace: &Namespace,
+    name: &str,
+    in_overlap: impl FnOnce() -> Result<()>,
+) -> Result<()> {
     let user = User::of(namespace, name);
     let (object, bootstrap) = (user.object_name(), user.secret("bootstrap.servers")?);
     let list = |keys: &str| {
@@ -28,6 +32,7 @@ pub(super) fn rotate_password(namespace: &Namespace, name: &str) -> Result<()> {
     })?;
     list(&new)?;
     list(&old)?;
+    in_overlap()?;
     let no_overlap = r#"{"spec": {"rotation": {"overlapSeconds": 0}}}"#;
     namespace.kubectl(&["patch", &object, "--type=merge", "--patch", no_overlap], "")?;
     wait::until("the old password to be refused", DEADLINE, || {
