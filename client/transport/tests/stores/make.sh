@@ -17,7 +17,8 @@ openssl req $new -multivalue-rdn -subj '/DC=com/O=Žluť, Inc./OU= a=b+UID=7/CN=
 cat "$work/middle.pem" >>chain.pem
 openssl pkcs8 -topk8 -v2 aes256 -in "$work/key" -passout pass:key-secret -out encrypted.pem
 for kind in openssl legacy; do
-  openssl pkcs12 -export $([ $kind = openssl ] || echo -legacy) -in chain.pem -inkey "$work/key" -name a \
+  legacy=$([ $kind = openssl ] || echo -legacy)
+  openssl pkcs12 -export ${legacy:+"$legacy"} -in chain.pem -inkey "$work/key" -name a \
     -passout pass:store-secret -out $kind.p12
 done
 keytool -importkeystore -srckeystore openssl.p12 -srcstorepass store-secret -srcalias a \
