@@ -146,7 +146,7 @@ async fn run_brokers(
     let configs = run_time::apply(ctx, (wanted, live), pass.verdict.is_none()).await?;
     let verdict = match pass.verdict.or(change).or(remark) {
         Some(verdict) => verdict,
-        None => settled(ctx, wanted, &mut status, pass.note, configs).await,
+        None => verdict_without_step(ctx, wanted, &mut status, pass.note, configs).await,
     };
     let suspect = wanted.ids().into_iter().find_map(|id| suspect(&wanted.name, live, id));
     let verdict = causes::explain(ctx, &wanted.namespace, suspect, verdict).await;
@@ -163,7 +163,7 @@ async fn run_brokers(
 }
 
 /// What to say when the brokers are those that the spec asks for, given what came of the configs that change at run time.
-async fn settled(
+async fn verdict_without_step(
     ctx: &Context,
     wanted: &Wanted,
     status: &mut ClusterStatus,
