@@ -77,7 +77,7 @@ pub(crate) enum Command {
 }
 
 impl Command {
-    /// Servers tell what they do; tools speak up only when something is wrong.
+    /// Servers log what they do, tools only what is wrong.
     pub(crate) fn default_log_level(&self) -> &'static str {
         match self {
             Self::Broker(_)
@@ -87,7 +87,7 @@ impl Command {
             | Self::Registry(_)
             | Self::Streams(_)
             | Self::Operator(_) => "info",
-            Self::Up(_) => "warn",
+            Self::Up(_) | Self::Verify(_) => "warn",
             _ => "error",
         }
     }

@@ -155,7 +155,7 @@ impl<'a> Brokers<'a> {
     }
 
     /// Waits until the object is Ready, with so many brokers, and nothing is on its way.
-    pub fn settled(&self, brokers: usize) -> Result<()> {
+    pub fn wait_until_ready(&self, brokers: usize) -> Result<()> {
         wait::until(&format!("{brokers} brokers, Ready"), DEADLINE, || {
             self.namespace.is_ready(&format!("cluster/{}", self.name))?;
             let names: Vec<String> = self.pods()?.into_iter().map(|pod| pod.name).collect();

@@ -86,6 +86,19 @@ impl<'a> Checker<'a> {
         Ok(Self { namespace, name })
     }
 
+    /// Waits until its files have the authorities of its User's Secret. The kubelet copies a Secret about once a minute,
+    /// or when the pod changes, and no more once the pod is being deleted.
+    pub fn wait_for_current_files(&self) -> Result<()> {
+        let trusted = User::of(self.namespace, self.name).secret("ca.crt")?;
+        self.namespace.kubectl(&["annotate", "pod", self.name, "refresh=now"], "")?;
+        let cat = ["exec", self.name, "--", "/vltava", "file", "cat", "/etc/vltava-user/ca.crt"];
+        wait::until("the checker's files", END_DEADLINE, || {
+            let mounted = self.namespace.kubectl(&cat, "")?;
+            anyhow::ensure!(mounted.trim() == trusted.trim(), "they are older than the Secret");
+            Ok(())
+        })
+    }
+
     /// Ends the load and gives what the checker says of it.
     pub fn finish(self) -> Result<Report> {
         let output = tempfile::NamedTempFile::new()?;

@@ -60,7 +60,7 @@ pub(crate) async fn run(args: VerifyArgs) -> anyhow::Result<ExitCode> {
     if let Some(partitions) = args.create_partitions {
         create(&client, &args.topic, partitions).await?;
     }
-    // Another run's records in the same topic are told apart by this.
+    // Another run's records in the same topic are recognised by this.
     let run = format!("{:016x}", fastrand::u64(..));
     let written = write(&client, &args, &run, &stop).await?;
     let read = read(&client, &args.topic, &run).await?;
@@ -162,12 +162,12 @@ async fn read(client: &Client, topic: &str, run: &str) -> anyhow::Result<Read> {
     );
     consumer.assign(partitions);
     let mut found = Read::new();
-    let mut news = Instant::now();
+    let mut last_record = Instant::now();
     ends.retain(|_, end| *end > 0);
     while !ends.is_empty() {
         let records = consumer.poll(Duration::from_millis(500)).await?;
         if !records.is_empty() {
-            news = Instant::now();
+            last_record = Instant::now();
         }
         for record in records {
             if ends.get(&record.partition).is_some_and(|end| record.offset + 1 >= *end) {
@@ -179,7 +179,7 @@ async fn read(client: &Client, topic: &str, run: &str) -> anyhow::Result<Read> {
                 found.entry(record.partition).or_default().push((record.offset, number));
             }
         }
-        if news.elapsed() > READ_PATIENCE {
+        if last_record.elapsed() > READ_PATIENCE {
             bail!("nothing more can be read, although partitions {:?} have more", ends.keys());
         }
     }

@@ -70,6 +70,7 @@ fn an_open_cluster_is_protected_and_its_credentials_are_replaced_under_load() ->
         scan.note_output(namespace)?;
 
         // Every client connects anew, under the new authority.
+        by_certificate.wait_for_current_files()?;
         edit(namespace, "another image", json!({"image": operator::default_image()?}))?;
         finish(by_certificate, "secured: certificate")?;
         the_pipeline_counts(namespace)?;
@@ -101,7 +102,7 @@ fn edit(namespace: &Namespace, what: &str, spec: Value) -> Result<()> {
         ensure!(!now.iter().any(|pod| before.contains(pod)), "{:?}", brokers.says()?);
         Ok(())
     })?;
-    brokers.settled(3)?;
+    brokers.wait_until_ready(3)?;
     eprintln!("{what}: {:.1} s", begun.elapsed().as_secs_f64());
     Ok(())
 }

@@ -15,7 +15,7 @@ fn a_cluster_grows_shrinks_rolls_and_loses_pods_under_load() -> Result<()> {
         scenario.step("a pod is killed", || {
             scenario.hurts("trio-0-0", 1);
             brokers.replace("trio-0-0")?;
-            brokers.settled(3)
+            brokers.wait_until_ready(3)
         })?;
         foretells(
             scenario,
@@ -25,13 +25,13 @@ fn a_cluster_grows_shrinks_rolls_and_loses_pods_under_load() -> Result<()> {
         )?;
         scenario.moves("3 to 5", &[0, 1, 2, 3, 4], || {
             brokers.scale(5)?;
-            brokers.settled(5)
+            brokers.wait_until_ready(5)
         })?;
         let told = ["brokers 1, 3 would be removed", "would move to the others first"];
         foretells(scenario, (3, &[1, 3]), &[], &told)?;
         scenario.moves("5 to 3, without 1 and 3", &[0, 2, 4], || {
             brokers.apply(3, &[1, 3], &[])?;
-            brokers.settled(3)?;
+            brokers.wait_until_ready(3)?;
             let left: Vec<String> = brokers.pods()?.into_iter().map(|pod| pod.name).collect();
             ensure!(left == ["trio-0-0", "trio-2-0", "trio-4-0"], "{left:?}");
             Ok(())
@@ -46,7 +46,7 @@ fn a_cluster_grows_shrinks_rolls_and_loses_pods_under_load() -> Result<()> {
                 scenario.hurts(&pod.name, 1);
             }
             brokers.apply(3, &[1, 3], &[two])?;
-            brokers.settled(3)?;
+            brokers.wait_until_ready(3)?;
             let after = brokers.pods()?;
             let same = |pod: &&Pod| before.iter().any(|old| old.uid == pod.uid);
             ensure!(after.iter().find(same).is_none(), "not every broker was replaced: {after:?}");

@@ -25,7 +25,7 @@ fn the_api_server_is_away_in_the_middle_of_scaling_and_of_a_roll() -> Result<()>
                 brokers.scale(5)?;
                 brokers.until_says("PodsNotReady", "3 of 5 brokers ready")?;
                 away()?;
-                brokers.settled(5)
+                brokers.wait_until_ready(5)
             })?;
             leaders.push(operator::leader()?);
         }
@@ -37,7 +37,7 @@ fn the_api_server_is_away_in_the_middle_of_scaling_and_of_a_roll() -> Result<()>
             brokers.apply(all.len(), &[], &["num.partitions: '2'"])?;
             brokers.until_says("PodsNotReady", "rolling, 1 of")?;
             away()?;
-            brokers.settled(all.len())
+            brokers.wait_until_ready(all.len())
         })?;
         leaders.push(operator::leader()?);
         let after = operator::pods()?;

@@ -31,7 +31,7 @@ fn a_roll_to_a_spec_that_crashes_is_corrected() -> Result<()> {
                 scenario.hurts(&pod.name, 1);
             }
             brokers.apply(3, &[], &["num.partitions: '2'"])?;
-            brokers.settled(3)
+            brokers.wait_until_ready(3)
         })
     })
 }

@@ -19,7 +19,7 @@ fn five_to_three_and_back_to_five_half_way() -> Result<()> {
         eprintln!("{message}");
         scenario.step("back to 5", || {
             brokers.scale(5)?;
-            brokers.settled(5)
+            brokers.wait_until_ready(5)
         })
     })
 }

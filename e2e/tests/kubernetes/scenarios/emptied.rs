@@ -14,7 +14,7 @@ pub(super) fn emptied(
     let folder = admin.data_folder(id)?;
     happens()?;
     claim.until_other_than(&uid)?;
-    scenario.brokers.settled(3)?;
+    scenario.brokers.wait_until_ready(3)?;
     let now = admin.data_folder(id)?;
     ensure!(folder != now, "broker {id} still has the data folder {folder}");
     ensure!(before == admin.placement()?, "replicas are elsewhere than before: {before:?}");

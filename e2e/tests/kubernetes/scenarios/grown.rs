@@ -33,7 +33,7 @@ fn one_broker_becomes_three_and_its_first_volume_is_replaced() -> Result<()> {
         scenario.hurts(&first, 1);
         scenario.step("1 to 3, with a topic and a group", || {
             brokers.scale(3)?;
-            brokers.settled(3)
+            brokers.wait_until_ready(3)
         })?;
         ensure!(committed(scenario)? == offsets, "a group has lost its offsets: {offsets}");
         copied(scenario, "__consumer_offsets")?;
@@ -53,11 +53,11 @@ fn one_broker_becomes_three_and_its_first_volume_is_replaced() -> Result<()> {
         // What an empty broker says of the others must not cost them their volumes.
         scenario.step("3 to 4", || {
             brokers.apply_with(4, &[], &[], &[DELETE])?;
-            brokers.settled(4)
+            brokers.wait_until_ready(4)
         })?;
         scenario.step("4 to 3, without 1, and its volume goes", || {
             brokers.apply_with(3, &[1], &[], &[DELETE])?;
-            brokers.settled(3)?;
+            brokers.wait_until_ready(3)?;
             wait::until("the volume of broker 1 to be gone", DEADLINE, || {
                 ensure!(scenario.claim(1).uid().is_err(), "it is still there");
                 Ok(())

@@ -29,6 +29,6 @@ fn a_node_is_switched_off_and_on_again() -> Result<()> {
         scenario.step("the object says so", || brokers.until_says("PodsNotReady", &pods[0]))?;
         std::thread::sleep(LASTS);
         scenario.step("the node is back", || off.switch_on())?;
-        scenario.step("all is well again", || brokers.settled(3))
+        scenario.step("all is well again", || brokers.wait_until_ready(3))
     })
 }

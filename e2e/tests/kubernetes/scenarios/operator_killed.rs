@@ -30,12 +30,12 @@ fn the_operator_dies_at_every_step_of_5_to_3() -> Result<()> {
         let brokers = &scenario.brokers;
         scenario.step("3 to 5", || {
             brokers.scale(5)?;
-            brokers.settled(5)
+            brokers.wait_until_ready(5)
         })?;
         let fail_points = FailPoints::install()?;
         scenario.step("5 to 3, without 1 and 3", || {
             brokers.apply(3, &[1, 3], &[])?;
-            brokers.settled(3)
+            brokers.wait_until_ready(3)
         })?;
         let left: Vec<String> = brokers.pods()?.into_iter().map(|pod| pod.name).collect();
         ensure!(

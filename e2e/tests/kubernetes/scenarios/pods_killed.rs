@@ -27,6 +27,6 @@ fn a_pod_is_killed_every_20_s_for_5_minutes() -> Result<()> {
             scenario.hurts(name, 1);
             brokers.kill(name)?;
         }
-        scenario.step("all is well again", || brokers.settled(3))
+        scenario.step("all is well again", || brokers.wait_until_ready(3))
     })
 }

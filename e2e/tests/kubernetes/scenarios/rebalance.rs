@@ -42,7 +42,7 @@ fn moves_are_proposed_approved_and_made() -> Result<()> {
             Ok(())
         };
         scenario.moves("the moves", &BROKERS, carried_out)?;
-        scenario.brokers.settled(BROKERS.len())
+        scenario.brokers.wait_until_ready(BROKERS.len())
     })
 }
 

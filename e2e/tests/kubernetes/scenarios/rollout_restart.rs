@@ -47,7 +47,7 @@ fn a_restart_of_all_stateful_sets_is_a_roll() -> Result<()> {
             let half_way = brokers.pods()?;
             restart()?;
             until_replaced(&half_way, 3)?;
-            brokers.settled(3)
+            brokers.wait_until_ready(3)
         })
     })
 }

@@ -32,7 +32,7 @@ fn brokers_of_a_zone_roll_together() -> Result<()> {
         let together = format!("maxUnavailable: {TOGETHER}");
         scenario.step("a roll by zones", || {
             brokers.apply_with(BROKERS, &[], &["num.partitions: '2'"], &[&together])?;
-            brokers.settled(BROKERS)
+            brokers.wait_until_ready(BROKERS)
         })?;
         let after = brokers.pods()?;
         let same = |pod: &&Pod| before.iter().any(|old| old.uid == pod.uid);
