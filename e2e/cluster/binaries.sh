@@ -67,7 +67,7 @@ build() {
   say "building $name"
   local start=$SECONDS
   (cd "$HERE/modules/$module" &&
-    CGO_ENABLED=0 GOWORK=off GOFLAGS="-mod=readonly -trimpath -buildvcs=false" nice -n "${VLTAVA_NICE:-5}" \
+    CGO_ENABLED=0 GOWORK=off GOFLAGS="-mod=readonly -trimpath -buildvcs=false" nice -n 5 \
       go build -ldflags "$(link_flags "$module")" -o "$BIN/$name.new" "$package")
   say "built $name in $((SECONDS - start)) s"
 }

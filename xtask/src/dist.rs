@@ -2,6 +2,7 @@
 //! All stages that need a running platform use this one.
 
 use std::path::PathBuf;
+use std::process::Command;
 
 use anyhow::Result;
 
@@ -10,15 +11,7 @@ use crate::workspace;
 
 /// Builds the binary (quick when nothing has changed) and gives its path.
 pub(crate) fn binary() -> Result<PathBuf> {
-    run(cargo().args([
-        "build",
-        "--locked",
-        "--release",
-        "--package",
-        "vltava",
-        "--features",
-        "full",
-    ]))?;
+    run(&mut build())?;
     let (built, shipped) = (
         workspace::target_dir().join("release/vltava"),
         workspace::target_dir().join("release/vltava.stripped"),
@@ -34,4 +27,11 @@ pub(crate) fn binary() -> Result<PathBuf> {
         run(command("strip").arg("--strip-debug").arg("-o").args([&shipped, &built]))?;
     }
     Ok(shipped)
+}
+
+/// The build alone.
+pub(crate) fn build() -> Command {
+    let mut cargo = cargo();
+    cargo.args(["build", "--locked", "--release", "--package", "vltava", "--features", "full"]);
+    cargo
 }

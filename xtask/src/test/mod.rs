@@ -1,6 +1,7 @@
 //! `cargo xtask test`: all tests in stages. It stops at the first stage that fails, and closes with a
 //! table of what ran, how long it took, and what was left out.
 
+mod background;
 mod clients;
 mod connect;
 mod faults;
@@ -16,7 +17,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, bail};
 use clap::ValueEnum;
 
-use crate::process;
+use self::background::Job;
+use crate::{cluster, dist, process};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -34,7 +36,7 @@ pub(crate) struct Args {
 }
 
 /// The stages in the order in which they run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 pub(crate) enum Stage {
     /// Install the programs that the other stages need
     Install,
@@ -42,14 +44,16 @@ pub(crate) enum Stage {
     Lint,
     /// Unit tests, property tests and in-process tests of every crate
     Unit,
+    /// Three brokers killed, cut off and restarted under load, with a checker; Streams workers too
+    Faults,
     /// `vltava up` with the examples, a big file, and a kill in the middle
     Laptop,
     /// kcat, Kafka's Java console clients and kafka-python against the broker
     Clients,
     /// Connect and the schema registry with real databases, serializers and Kafka's own classes
     Connect,
-    /// Three brokers killed, cut off and restarted under load, with a checker; Streams workers too
-    Faults,
+    /// Whole clusters from fixed seeds, and the bugs that are planted in them
+    Simulation,
     /// The operator and the examples on a three-node Kubernetes cluster
     Kubernetes,
 }
@@ -66,7 +70,7 @@ enum Outcome {
 pub(crate) fn run(args: &Args) -> Result<()> {
     let mut report = Vec::new();
     let mut failure = None;
-    let mut background = kubernetes::Preparation::default();
+    let mut background = Background::default();
     for &stage in Stage::value_variants() {
         let outcome = if failure.is_some() {
             Outcome::NotReached
@@ -85,7 +89,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
         };
         report.push((stage, outcome));
     }
-    background.stop();
+    drop(background);
     print!("{}", table(&report));
     if let Some((stage, error)) = failure {
         println!("{}", totals(&report));
@@ -95,20 +99,47 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     Ok(())
 }
 
-fn run_stage(stage: Stage, args: &Args, background: &mut kubernetes::Preparation) -> Result<()> {
+/// What runs beside the stages.
+#[derive(Debug, Default)]
+struct Background {
+    /// Makes Kubernetes' binaries and node image.
+    kubernetes: Option<Job>,
+    /// Builds the binary. A stage that needs it waits for cargo's lock, and shows the errors of a build that has failed.
+    binary: Option<Job>,
+    simulation: Option<Job>,
+}
+
+fn run_stage(stage: Stage, args: &Args, background: &mut Background) -> Result<()> {
+    // Until then the build of the binary uses what the stages leave of the cores.
+    if (Stage::Laptop..=Stage::Simulation).contains(&stage)
+        && args.wants(Stage::Simulation)
+        && background.simulation.is_none()
+    {
+        background.simulation = Some(Job::start("simulation", unit::simulation())?);
+    }
     match stage {
         Stage::Install => {
             install::run(args)?;
-            // Kubernetes is compiled while the Rust stages run: they leave cores idle when they link.
-            if args.wants(Stage::Kubernetes) { background.start() } else { Ok(()) }
+            if args.wants(Stage::Kubernetes) {
+                let prepare = cluster::script("prepare.sh");
+                background.kubernetes = Some(Job::start("cluster-prepare", prepare)?);
+            }
+            if args.wants(Stage::Faults) {
+                background.binary = Some(Job::start("release-build", dist::build())?);
+            }
+            Ok(())
         }
         Stage::Lint => lint::run(),
         Stage::Unit => unit::run(),
+        Stage::Faults => faults::run(),
         Stage::Laptop => laptop::run(),
         Stage::Clients => clients::run(),
         Stage::Connect => connect::run(),
-        Stage::Faults => faults::run(),
-        Stage::Kubernetes => kubernetes::run(background, args.keep_cluster),
+        Stage::Simulation => background.simulation.take().map_or(Ok(()), Job::wait),
+        Stage::Kubernetes => {
+            background.kubernetes.take().map_or(Ok(()), Job::wait)?;
+            kubernetes::run(args.keep_cluster)
+        }
     }
 }
 
