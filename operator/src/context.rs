@@ -55,7 +55,7 @@ impl Context {
         metrics: Arc<Metrics>,
         topics: Store<Guarded<Topic>>,
     ) -> Result<Self, reqwest::Error> {
-        let http = transport::http::plain().timeout(HTTP_TIMEOUT).no_proxy().build()?;
+        let http = transport::http::plain().timeout(HTTP_TIMEOUT).build()?;
         let reporter = Reporter {
             controller: "vltava-operator".into(),
             instance: Some(config.identity.clone()),

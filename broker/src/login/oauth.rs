@@ -18,7 +18,7 @@ pub(super) enum Validator {
 }
 
 impl Validator {
-    /// Kafka takes unsecured tokens unless it is told otherwise. Here the config must name them, and nothing of signed ones.
+    /// Kafka takes unsecured tokens by default. Here the config must name them, and nothing of signed ones.
     pub(super) fn of(settings: &Settings<'_>, jaas: Option<&Entry>) -> Result<Self, String> {
         let validators = ["DefaultJwtValidator", "BrokerJwtValidator"];
         settings.class("sasl.oauthbearer.jwt.validator.class", &validators)?;

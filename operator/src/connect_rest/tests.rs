@@ -32,8 +32,8 @@ async fn a_request_goes_over_tls_when_a_worker_asks_for_it_and_at_once_when_all_
     let acceptor = Acceptor::new(&keys).unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
-    let plain = ConnectRest::new(transport::http::plain().no_proxy().build().unwrap());
-    let https = transport::http::client(&authority.trust()).unwrap().no_proxy().build().unwrap();
+    let plain = ConnectRest::new(transport::http::plain().build().unwrap());
+    let https = transport::http::client(&authority.trust()).unwrap().build().unwrap();
     for (is_https_only, requests) in [(false, [false, true].as_slice()), (true, &[true])] {
         let rest = plain.with_login(Some(https.clone()), is_https_only);
         let serve = async {

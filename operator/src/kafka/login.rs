@@ -36,10 +36,7 @@ impl Login {
         let properties = client_properties(&issued, authority.trusted_pem());
         Ok(Self {
             security: ClientSecurity::from_properties(&properties)?,
-            https: transport::http::client(&properties)?
-                .timeout(HTTP_TIMEOUT)
-                .no_proxy()
-                .build()?,
+            https: transport::http::client(&properties)?.timeout(HTTP_TIMEOUT).build()?,
             certificate_pem: issued.certificate_pem,
             trusted_pem: authority.trusted_pem().to_owned(),
         })

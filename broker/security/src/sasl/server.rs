@@ -53,7 +53,7 @@ pub struct Refusal {
     pub user: String,
     /// Why, for the broker's log.
     pub cause: String,
-    /// What the client is told, where that is more than "invalid credentials".
+    /// The message for the client, where that is more than "invalid credentials".
     pub message: Option<String>,
 }
 

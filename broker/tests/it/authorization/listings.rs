@@ -70,7 +70,7 @@ async fn produce_and_fetch_serve_the_topics_that_are_allowed() {
         assert_eq!(
             conn.frame().await,
             None,
-            "only a closed connection tells a producer with acks=0"
+            "a producer with acks=0 notices only a closed connection"
         );
     })
     .await;

@@ -27,7 +27,7 @@ pub(crate) fn mutual(properties: Properties) -> Acceptor {
     Acceptor::new(&with(properties, &[("ssl.client.auth", "required")])).unwrap()
 }
 
-/// The principal that the server saw, as the client was told it; or the client's error.
+/// The principal that the server saw, as it was sent to the client; or the client's error.
 pub(crate) async fn meet(
     client: &ClientSecurity,
     server: &Acceptor,

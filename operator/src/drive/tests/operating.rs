@@ -51,11 +51,11 @@ async fn settings_of_pods_reach_one_broker_at_a_time() {
 }
 
 #[tokio::test]
-async fn a_config_that_changes_at_run_time_is_foretold_and_restarts_nobody() {
+async fn a_config_that_changes_at_run_time_is_announced_and_restarts_nobody() {
     let (api, ctx) = three_brokers(Some(1)).await;
     let config = json!({"num.partitions": "1", "message.max.bytes": "2000000"});
-    let told = warnings(&api, &ctx, "/spec/config", config.clone()).await;
-    assert_eq!(told, json!(["message.max.bytes would change without a restart"]));
+    let shown = warnings(&api, &ctx, "/spec/config", config.clone()).await;
+    assert_eq!(shown, json!(["message.max.bytes would change without a restart"]));
     edit(&api, |cluster| cluster["spec"]["config"] = config);
     assert_eq!(restarted(&api, &ctx).await, [""; 0]);
 }
