@@ -18,6 +18,9 @@ use super::output::MAX_SLICES;
 
 /// As much as an encrypted [`Stream`] takes when nothing waits in it. A read of a cold file blocks for less than a `sendfile` does.
 const PIECE_BYTES: usize = 128 * 1024;
+/// Unused bytes at the front of the buffer. rustls copies from it to five bytes behind the start of a page, and AMD's processors copy
+/// twenty times as slowly when the target's place in its page is just behind the source's (glibc's bug 30994).
+const SKIPPED_BYTES: usize = 2048;
 
 thread_local! {
     static FROM_FILES: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
@@ -32,8 +35,8 @@ pub(super) fn poll_write(
     // What the stream did not take would have to be read again.
     ready!(Pin::new(&mut *stream).poll_flush(cx))?;
     FROM_FILES.with_borrow_mut(|buffer| {
-        buffer.resize(PIECE_BYTES, 0);
-        let (mut free, mut left) = (&mut buffer[..], PIECE_BYTES);
+        buffer.resize(SKIPPED_BYTES + PIECE_BYTES, 0);
+        let (mut free, mut left) = (&mut buffer[SKIPPED_BYTES..], PIECE_BYTES);
         let mut slices = [IoSlice::new(&[]); MAX_SLICES];
         let mut count = 0;
         for (slice, segment) in slices.iter_mut().zip(segments) {
