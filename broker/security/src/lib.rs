@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`principal`] | the name by which a client is known |
 //! | [`mapping`] | which principal a certificate stands for |
+//! | [`short_names`] | which user a Kerberos principal stands for |
 //! | [`acl`] | whether a principal may do an operation on a resource |
 //! | [`sasl`] | whether a client has proved its name |
 //! | [`token`] | how long a delegation token lives, and who may change that |
@@ -18,6 +19,7 @@ pub mod mapping;
 pub mod principal;
 pub mod quota;
 pub mod sasl;
+pub mod short_names;
 pub mod token;
 
 pub use principal::Principal;

@@ -12,8 +12,8 @@ pub struct MappingRules(Vec<Rule>);
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("rule {number}: {reason}")]
 pub struct MappingError {
-    number: usize,
-    reason: String,
+    pub(crate) number: usize,
+    pub(crate) reason: String,
 }
 
 #[derive(Debug, Clone)]
@@ -82,7 +82,7 @@ impl Rule {
             return None;
         }
         let name =
-            pattern.replace_all(subject, |groups: &Captures<'_>| expand(replacement, groups));
+            pattern.replace_all(subject, |groups: &Captures<'_>| expand(replacement, groups).0);
         Some(match case {
             Some('L') => name.to_lowercase(),
             Some(_) => name.to_uppercase(),
@@ -102,9 +102,10 @@ fn up_to_slash(text: &str) -> Option<(&str, &str)> {
     Some((&text[..at], &text[at + 1..]))
 }
 
-/// A replacement as Java reads it: `$1`, `${name}`, and a backslash before a plain character. A group that does not exist stays text.
-fn expand(replacement: &str, groups: &Captures<'_>) -> String {
-    let mut name = String::new();
+/// A replacement as Java reads it: `$1`, `${name}`, and a backslash before a plain character. A group that does not exist stays text,
+/// and makes the second value false.
+pub(crate) fn expand(replacement: &str, groups: &Captures<'_>) -> (String, bool) {
+    let (mut name, mut is_valid) = (String::new(), true);
     let mut chars = replacement.chars();
     while let Some(c) = chars.next() {
         if c == '\\' {
@@ -115,10 +116,11 @@ fn expand(replacement: &str, groups: &Captures<'_>) -> String {
             name.push_str(group);
             chars = rest.chars();
         } else {
+            is_valid &= c != '$';
             name.push(c);
         }
     }
-    name
+    (name, is_valid)
 }
 
 /// The group that `text` begins by naming, and the rest. A number has as many digits as still name a group.

@@ -11,7 +11,11 @@ pub(super) struct Group {
 #[rustfmt::skip]
 pub(super) const GROUPS: &[Group] = &[
     Group {
-        reason: "It is for Kerberos, or for a part of Java's TLS or SASL that this broker does not have.",
+        reason: "A node gets a new ticket with its keytab when a login needs one.",
+        keys: &["sasl.kerberos."],
+    },
+    Group {
+        reason: "It is for a part of Java's TLS or SASL that this broker does not have.",
         keys: &["ssl.", "sasl.", "security."],
     },
     Group {

@@ -4,7 +4,7 @@ use std::cell::Cell;
 
 use security::sasl::oauth::TokenError;
 use security::sasl::scram::{Credential, Hash, PREVIOUS};
-use security::sasl::{Accounts, Proved, ScramAccount};
+use security::sasl::{Accounts, Proved, Refusal, ScramAccount, Step};
 
 use super::settings::ListenerLogin;
 use crate::context::Broker;
@@ -113,5 +113,11 @@ impl Accounts for Known<'_> {
     fn bearer(&self, token: &str) -> Result<Proved, TokenError> {
         let validator = self.listener.oauth.as_ref().ok_or(TokenError::Algorithm)?;
         validator.check(token, self.broker.clock.now_ms())
+    }
+
+    fn ticket(&self, token: &[u8]) -> Result<Step, Refusal> {
+        let acceptor = self.listener.kerberos.as_ref();
+        let acceptor = acceptor.ok_or_else(|| Refusal::new("", "the listener has no keytab"))?;
+        acceptor.accept(token, self.broker.clock.now_ms())
     }
 }

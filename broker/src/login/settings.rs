@@ -5,13 +5,15 @@ use std::time::Duration;
 
 use security::sasl::jaas::{self, Entry};
 use security::sasl::{Mechanism, plain};
-use transport::{Properties, SecurityProtocol};
+use transport::{Properties, SecurityProtocol, kerberos};
 
 use super::oauth::Validator;
 use crate::config::{broker_configs, list_items};
 
 pub(super) const HANDLER: &str = "sasl.server.callback.handler.class";
+const NO_KEYTAB: &str = "GSSAPI needs a keytab in listener.name.<listener>.gssapi.sasl.jaas.config";
 const HANDLERS: &[&str] = &[
+    "SaslServerCallbackHandler",
     "PlainServerCallbackHandler",
     "ScramServerCallbackHandler",
     "OAuthBearerValidatorCallbackHandler",
@@ -23,6 +25,7 @@ pub(super) struct ListenerLogin {
     pub(super) mechanisms: BTreeMap<Mechanism, Offer>,
     pub(super) plain_users: plain::Users,
     pub(super) oauth: Option<Validator>,
+    pub(super) kerberos: Option<kerberos::Acceptor>,
     pub(super) failure_delay: Duration,
     /// Other nodes log in here, and must be able to before this one has the metadata.
     pub(super) is_for_nodes: bool,
@@ -61,8 +64,9 @@ impl ListenerLogin {
             }
         }
         if login.mechanisms.is_empty() {
+            let kerberos = kerberos::MISSING.unwrap_or(NO_KEYTAB);
             return Err(format!(
-                "sasl.enabled.mechanisms is `{enabled}`: enable PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER; GSSAPI is not supported"
+                "sasl.enabled.mechanisms is `{enabled}`: enable PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER; {kerberos}"
             ));
         }
         Ok(Some(login))
@@ -73,6 +77,13 @@ impl ListenerLogin {
         let key = format!("{prefix}sasl.jaas.config");
         let text = Settings::general(properties).secret(&key)?;
         let jaas = text.map(jaas::parse).transpose().map_err(|error| format!("{key}: {error}"))?;
+        // GSSAPI is Kafka's default, so lists name it that do not mean it.
+        let has_options = jaas.as_ref().is_some_and(|entry| !entry.options.is_empty());
+        let lack = kerberos::MISSING.or((!has_options).then_some(NO_KEYTAB));
+        if let Some(why) = lack.filter(|_| mechanism == Mechanism::Gssapi) {
+            tracing::warn!(%mechanism, why, "this SASL mechanism is not offered");
+            return Ok(());
+        }
         let module = login_module(mechanism);
         if jaas.as_ref().is_some_and(|entry| entry.module != module) {
             return Err(format!(
@@ -91,6 +102,12 @@ impl ListenerLogin {
             (Mechanism::OauthBearer, _) => {
                 self.oauth = Some(Validator::of(&settings, jaas.as_ref())?);
             }
+            (Mechanism::Gssapi, Some(entry)) => {
+                let rules = settings.text("sasl.kerberos.principal.to.local.rules");
+                let rules: Vec<&str> = list_items(rules.unwrap_or_default()).collect();
+                let acceptor = kerberos::Acceptor::new(&entry.options, &rules);
+                self.kerberos = Some(acceptor.map_err(|error| error.to_string())?);
+            }
             _ => {}
         }
         let max_session_ms =
@@ -107,6 +124,7 @@ pub(super) fn login_module(mechanism: Mechanism) -> &'static str {
         Mechanism::OauthBearer => {
             "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule"
         }
+        Mechanism::Gssapi => "com.sun.security.auth.module.Krb5LoginModule",
         _ => "org.apache.kafka.common.security.scram.ScramLoginModule",
     }
 }

@@ -80,7 +80,7 @@ impl Turn {
     fn wait(&self, listener: &ListenerLogin, message: &[u8]) -> Option<BoxFuture<'static, bool>> {
         let login = self.login.lock();
         match login.mechanism().filter(|_| login.exchange().is_some_and(ServerExchange::is_new))? {
-            Mechanism::Plain => None,
+            Mechanism::Plain | Mechanism::Gssapi => None,
             Mechanism::OauthBearer => {
                 listener.oauth.as_ref()?.key_source()?.ask_for(message).map(FutureExt::boxed)
             }
@@ -118,10 +118,16 @@ impl Turn {
             audit::succeeded(broker, &self.identity, mechanism, proved);
         }
         match (outcome, head) {
+            // GSSAPI ends with the client's token, and no frame follows that.
+            (Ok(_), None) if mechanism == Some(Mechanism::Gssapi) && login.is_complete() => {
+                Ok(Ok(Vec::new()))
+            }
             (Ok(answer), _) => Ok(accepted(head, answer)),
             (Err(_), _) if login.unconfirmed.is_some() => Err(Err(CloseReason::Login(NOT_YET))),
-            (Err(refusal), Some(head)) => Err(refused(head, refusal, &login)),
-            (Err(_), None) => Err(Err(CloseReason::Login(FAILED))),
+            (Err(refusal), Some(head)) if !refusal.is_temporary => {
+                Err(refused(head, refusal, &login))
+            }
+            (Err(_), _) => Err(Err(CloseReason::Login(FAILED))),
         }
     }
 }

@@ -140,7 +140,7 @@ impl Connection {
         let Secured { stream, session_lifetime, .. } = secured.await.map_err(|error| {
             CallError::Connect { address: address.to_owned(), reason: refusal::reason(error) }
         })?;
-        let session = Session::new(security.clone(), session_lifetime);
+        let session = Session::new(security.clone(), host, session_lifetime);
         let closed = CancellationToken::new();
         let shared = Arc::new(Shared {
             address: address.to_owned(),

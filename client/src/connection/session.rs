@@ -15,14 +15,15 @@ const USED_PART: f64 = 0.8;
 
 pub(super) struct Session {
     security: ClientSecurity,
+    host: String,
     renew_at: Option<Instant>,
 }
 
 impl Session {
     /// A session that began just now.
-    pub(super) fn new(security: ClientSecurity, lifetime: Option<Duration>) -> Self {
+    pub(super) fn new(security: ClientSecurity, host: &str, lifetime: Option<Duration>) -> Self {
         let renew_at = lifetime.and_then(|all| Instant::now().checked_add(all.mul_f64(USED_PART)));
-        Self { security, renew_at }
+        Self { security, host: host.to_owned(), renew_at }
     }
 
     /// Returns whether it has logged in again.
@@ -33,8 +34,9 @@ impl Session {
     ) -> Result<bool, ConnectError> {
         let is_due = self.renew_at.is_some_and(|at| at <= Instant::now());
         if is_due {
-            let lifetime = self.security.log_in_again(&mut Beside { socket, shared }).await?;
-            *self = Self::new(self.security.clone(), lifetime);
+            let lifetime =
+                self.security.log_in_again(&mut Beside { socket, shared }, &self.host).await?;
+            *self = Self::new(self.security.clone(), &self.host, lifetime);
         }
         Ok(is_due)
     }

@@ -80,17 +80,18 @@ impl ClientSecurity {
             Some(config) => tls::connect(config, socket, host).await?,
             None => socket.into(),
         };
-        let session_lifetime = self.log_in_again(&mut stream).await?;
+        let session_lifetime = self.log_in_again(&mut stream, host).await?;
         Ok(Secured { stream, session_lifetime })
     }
 
-    /// Begins a new session on a connection (KIP-368), and returns how long it lasts.
+    /// Begins a new session on a connection to `host` (KIP-368), and returns how long it lasts.
     pub async fn log_in_again(
         &self,
         channel: &mut impl LoginChannel,
+        host: &str,
     ) -> Result<Option<Duration>, ConnectError> {
         match &self.login {
-            Some(login) => Box::pin(login.run(channel)).await,
+            Some(login) => Box::pin(login.run(channel, host)).await,
             None => Ok(None),
         }
     }

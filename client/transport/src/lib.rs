@@ -5,9 +5,12 @@
 mod client_security;
 mod error;
 pub mod http;
+#[cfg_attr(not(feature = "kerberos"), path = "kerberos/absent.rs")]
+pub mod kerberos;
 mod layers;
 mod login;
 mod protocol_name;
+mod reloading;
 mod settings;
 pub mod socket;
 mod store;

@@ -69,7 +69,8 @@ impl Settings {
         });
         let mechanisms = list(MECHANISMS, "SCRAM-SHA-512,SCRAM-SHA-256", ',').map(|name| {
             let why = format!("{name} is not SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER");
-            Mechanism::named(name).ok_or_else(|| SettingsError::new(MECHANISMS, why))
+            let mechanism = Mechanism::named(name).filter(|named| *named != Mechanism::Gssapi);
+            mechanism.ok_or_else(|| SettingsError::new(MECHANISMS, why))
         });
         let servers = list(SERVERS, bootstrap, ',').map(|server| {
             let address = server.split_once("://").map_or(server, |(_, address)| address);

@@ -10,12 +10,23 @@ pub(crate) mod python;
 
 use crate::packages::Need;
 
+/// It is no program, so it is found by its whole path.
+const GSSAPI_PLUGIN: &str = if cfg!(target_arch = "aarch64") {
+    "/usr/lib/aarch64-linux-gnu/sasl2/libgssapiv2.so"
+} else {
+    "/usr/lib/x86_64-linux-gnu/sasl2/libgssapiv2.so"
+};
+
 /// What the installers here, and the clients themselves, need.
 pub(crate) const NEEDS: &[Need] = &[
     Need::debian("kcat", "kcat", "one of the clients under test"),
     Need::debian("java", "default-jre-headless", "Kafka's own clients"),
     Need::debian("javac", "default-jdk-headless", "the tests of logins and rights"),
     Need::debian("openssl", "openssl", "certificates for those tests"),
+    Need::debian("krb5kdc", "krb5-kdc", "the test of logins by Kerberos"),
+    Need::debian("kadmin.local", "krb5-admin-server", "the principals of that test"),
+    Need::debian("kinit", "krb5-user", "kcat's tickets"),
+    Need::debian(GSSAPI_PLUGIN, "libsasl2-modules-gssapi-mit", "kcat's logins by Kerberos"),
     Need::debian("mvn", "maven", "fetching Kafka's own clients"),
     Need::debian("python3", "python3", "kafka-python"),
 ];

@@ -15,12 +15,14 @@ pub enum Mechanism {
     ScramSha512,
     /// The client sends a token of an identity provider (RFC 7628).
     OauthBearer,
+    /// The client sends a ticket of Kerberos 5 (RFC 4752).
+    Gssapi,
 }
 
 impl Mechanism {
     /// Every one.
-    pub const ALL: [Self; 4] =
-        [Self::Plain, Self::ScramSha256, Self::ScramSha512, Self::OauthBearer];
+    pub const ALL: [Self; 5] =
+        [Self::Plain, Self::ScramSha256, Self::ScramSha512, Self::OauthBearer, Self::Gssapi];
 
     /// The mechanism of this name, in any letter case.
     pub fn named(name: &str) -> Option<Self> {
@@ -34,6 +36,7 @@ impl Mechanism {
             Self::ScramSha256 => "SCRAM-SHA-256",
             Self::ScramSha512 => "SCRAM-SHA-512",
             Self::OauthBearer => "OAUTHBEARER",
+            Self::Gssapi => "GSSAPI",
         }
     }
 

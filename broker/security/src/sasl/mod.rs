@@ -1,7 +1,7 @@
 //! SASL mechanisms, for clients and for brokers.
 //!
 //! A client steps through a [`ClientExchange`]. A broker steps through a [`ServerExchange`], which asks its [`Accounts`] what
-//! is known of the client's name.
+//! is known of the client's name. The steps of GSSAPI are in the crate `kerberos`.
 
 mod client;
 pub mod jaas;
@@ -13,7 +13,7 @@ mod server;
 
 pub use client::ClientExchange;
 pub use mechanism::Mechanism;
-pub use server::{Accounts, Proved, Refusal, ScramAccount, ServerExchange, Step};
+pub use server::{Accounts, Continuation, Proved, Refusal, ScramAccount, ServerExchange, Step};
 
 /// Why an exchange has failed. No variant holds a part of a message that can be secret.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

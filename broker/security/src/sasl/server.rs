@@ -15,6 +15,14 @@ pub trait Accounts {
     fn scram(&self, hash: Hash, name: &str, is_token: bool) -> ScramAccount;
     /// Whom an identity provider's token stands for.
     fn bearer(&self, token: &str) -> Result<Proved, TokenError>;
+    /// Answers the first token of a client that logs in by Kerberos.
+    fn ticket(&self, token: &[u8]) -> Result<Step, Refusal>;
+}
+
+/// The further steps of a mechanism that another crate implements.
+pub trait Continuation: fmt::Debug + Send + Sync {
+    /// Takes the client's next message.
+    fn step(self: Box<Self>, message: &[u8]) -> Result<Step, Refusal>;
 }
 
 /// Which passwords a SCRAM name has, and who a client is that knows one.
@@ -55,12 +63,15 @@ pub struct Refusal {
     pub cause: String,
     /// What the client is told, where that is more than "invalid credentials".
     pub message: Option<String>,
+    /// Another try can succeed, so the connection ends without an answer.
+    pub is_temporary: bool,
 }
 
 impl Refusal {
     /// A refusal whose cause the client does not learn.
     pub fn new(user: &str, cause: impl fmt::Display) -> Self {
-        Self { user: user.chars().take(256).collect(), cause: cause.to_string(), message: None }
+        let user = user.chars().take(256).collect();
+        Self { user, cause: cause.to_string(), message: None, is_temporary: false }
     }
 
     /// The same with a message for the client.
@@ -103,12 +114,18 @@ enum State {
     },
     /// RFC 7628: the client acknowledges the error before the login fails.
     TokenRefused(Refusal),
+    Continued(Box<dyn Continuation>),
 }
 
 impl ServerExchange {
     /// `nonce` is random, printable, without a comma, and used once.
     pub fn new(mechanism: Mechanism, nonce: String) -> Self {
         Self(State::New { mechanism, nonce })
+    }
+
+    /// An exchange whose next message goes to `rest`.
+    pub fn continued(rest: Box<dyn Continuation>) -> Self {
+        Self(State::Continued(rest))
     }
 
     /// Whether the next message is the client's first.
@@ -125,6 +142,7 @@ impl ServerExchange {
     pub fn step(self, message: &[u8], accounts: &impl Accounts) -> Result<Step, Refusal> {
         match self.0 {
             State::New { mechanism: Mechanism::OauthBearer, .. } => bearer(message, accounts),
+            State::New { mechanism: Mechanism::Gssapi, .. } => accounts.ticket(message),
             State::New { mechanism, nonce } => match mechanism.scram_hash() {
                 Some(hash) => challenge(hash, &nonce, message, accounts),
                 None => Ok(Step::Complete(plain::verify(message, accounts)?, Vec::new())),
@@ -134,6 +152,7 @@ impl ServerExchange {
                 Err(error) => Err(Refusal::of(&user, error)),
             },
             State::TokenRefused(refusal) => Err(refusal),
+            State::Continued(rest) => rest.step(message),
         }
     }
 }

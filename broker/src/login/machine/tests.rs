@@ -21,6 +21,10 @@ impl Accounts for Everybody {
     fn bearer(&self, token: &str) -> Result<Proved, TokenError> {
         Ok(Proved { expires_ms: token.parse().ok(), ..Proved::user("a") })
     }
+
+    fn ticket(&self, _: &[u8]) -> Result<Step, Refusal> {
+        Err(Refusal::new("", "nobody has a ticket"))
+    }
 }
 
 fn log_in(login: &mut Login, message: &str, now: u64, max: Option<u64>) -> Result<u64, Refusal> {

@@ -21,7 +21,7 @@ fn what_cannot_be_served_as_it_is_meant_refuses_the_start() {
         "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler";
     assert!(login(&plain).is_ok() && login(&unsecured).is_ok());
     for (properties, expected) in [
-        (String::new(), "GSSAPI is not supported"),
+        (String::new(), kerberos::MISSING.unwrap_or(NO_KEYTAB)),
         ("sasl.enabled.mechanisms=PLAIN".to_owned(), "no users"),
         (format!("{plain}|plain.{HANDLER}=com.example.Ldap"), "com.example.Ldap"),
         (format!("{plain}|principal.builder.class=com.example.Names"), "com.example.Names"),

@@ -2,7 +2,7 @@
 
 mod endpoint;
 mod token;
-mod wire;
+pub(crate) mod wire;
 
 use std::io;
 use std::sync::Arc;
@@ -17,12 +17,12 @@ use security::sasl::scram::LastSalted;
 use security::sasl::{ClientExchange, Mechanism, jaas};
 
 use crate::settings::value;
-use crate::{ConnectError, Properties, SettingsError};
+use crate::{ConnectError, Properties, SettingsError, kerberos};
 use token::Tokens;
 pub use wire::{LOGIN_CORRELATION_ID, LoginChannel};
 
 const MECHANISM: &str = "sasl.mechanism";
-const JAAS: &str = "sasl.jaas.config";
+pub(crate) const JAAS: &str = "sasl.jaas.config";
 
 pub(crate) struct Login {
     pub(crate) mechanism: Mechanism,
@@ -34,13 +34,14 @@ enum Credentials {
     Password { user: String, password: String, is_token: bool },
     Bearer { tokens: Box<Tokens>, extensions: Properties },
     GivenToken(String),
+    Keytab(Box<kerberos::Client>),
 }
 
 impl Login {
     pub(crate) fn new(properties: &Properties) -> Result<Self, SettingsError> {
-        let mechanism = mechanism(properties)?;
         let entry = value(properties, JAAS).map(jaas::parse).transpose();
         let entry = entry.map_err(|error| SettingsError::new(JAAS, error))?;
+        let mechanism = mechanism(properties, entry.as_ref())?;
         let options = entry.map(|entry| entry.options).unwrap_or_default();
         let option = |name: &str| {
             let missing =
@@ -53,6 +54,8 @@ impl Login {
             });
             let tokens = Box::new(Tokens::new(properties, &options)?);
             Credentials::Bearer { tokens, extensions: extensions.collect() }
+        } else if mechanism == Mechanism::Gssapi {
+            Credentials::Keytab(Box::new(kerberos::Client::new(properties, &options)?))
         } else {
             let is_token = option("tokenauth").is_ok_and(|is| is.eq_ignore_ascii_case("true"));
             Credentials::Password {
@@ -75,23 +78,14 @@ impl Login {
         Self { mechanism: Mechanism::OauthBearer, credentials, salted: Arc::default() }
     }
 
-    /// Logs in, and returns how long the session lasts.
+    /// Logs in to the broker at `host`, and returns how long the session lasts.
     pub(crate) async fn run(
         &self,
         channel: &mut impl LoginChannel,
+        host: &str,
     ) -> Result<Option<Duration>, ConnectError> {
-        let exchange = self.begin().await?;
-        let outcome = self.exchange(exchange, channel).await;
-        if let (Err(ConnectError::Login { .. }), Credentials::Bearer { tokens, .. }) =
-            (&outcome, &self.credentials)
-        {
-            tokens.refused().await;
-        }
-        outcome.map_err(|error| error.during("the SASL login"))
-    }
-
-    async fn begin(&self) -> Result<ClientExchange, ConnectError> {
-        Ok(match (&self.credentials, self.mechanism.scram_hash()) {
+        let exchange = match (&self.credentials, self.mechanism.scram_hash()) {
+            (Credentials::Keytab(client), _) => return client.log_in(channel, host).await,
             (Credentials::Bearer { tokens, extensions }, _) => {
                 ClientExchange::oauth_bearer(&tokens.current().await?, extensions)
             }
@@ -104,7 +98,14 @@ impl Login {
             (Credentials::Password { user, password, .. }, None) => {
                 ClientExchange::plain(user, password)
             }
-        })
+        };
+        let outcome = self.exchange(exchange, channel).await;
+        if let (Err(ConnectError::Login { .. }), Credentials::Bearer { tokens, .. }) =
+            (&outcome, &self.credentials)
+        {
+            tokens.refused().await;
+        }
+        outcome.map_err(|error| error.during("the SASL login"))
     }
 
     async fn exchange(
@@ -130,16 +131,17 @@ impl Login {
     }
 }
 
-fn mechanism(properties: &Properties) -> Result<Mechanism, SettingsError> {
+/// Kafka's default is GSSAPI. With the entry of another module, the key has rather been forgotten.
+fn mechanism(
+    properties: &Properties,
+    entry: Option<&jaas::Entry>,
+) -> Result<Mechanism, SettingsError> {
+    let default =
+        entry.filter(|entry| entry.class() == "Krb5LoginModule").map(|_| Mechanism::Gssapi);
     let name = value(properties, MECHANISM);
-    name.and_then(Mechanism::named).ok_or_else(|| {
-        let problem = match name {
-            None => {
-                "it is missing, and Kafka's default, GSSAPI (Kerberos), is not supported".to_owned()
-            }
-            Some("GSSAPI") => "GSSAPI (Kerberos) is not supported".to_owned(),
-            Some(other) => format!("{other:?} is not known"),
-        };
+    name.map_or(default, Mechanism::named).ok_or_else(|| {
+        let problem = name
+            .map_or_else(|| "it is missing".to_owned(), |other| format!("{other:?} is not known"));
         let known = Mechanism::ALL.map(Mechanism::name).join(", ");
         SettingsError::new(MECHANISM, format!("{problem}; use one of {known}"))
     })

@@ -39,7 +39,7 @@ impl LoginChannel for Stream {
     }
 }
 
-pub(super) async fn handshake(
+pub(crate) async fn handshake(
     channel: &mut impl LoginChannel,
     mechanism: Mechanism,
 ) -> Result<(), ConnectError> {
@@ -57,7 +57,7 @@ pub(super) async fn handshake(
 }
 
 /// The broker's next message, and the lifetime of the session.
-pub(super) async fn authenticate(
+pub(crate) async fn authenticate(
     channel: &mut impl LoginChannel,
     message: Vec<u8>,
 ) -> Result<(Bytes, Option<Duration>), ConnectError> {

@@ -15,10 +15,10 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 
-use super::reloading::Reloading;
 use super::trust::Trust;
 use super::verifier::OfClients;
 use super::{ReadAhead, algorithms, subject};
+use crate::reloading::Reloading;
 use crate::settings::{Properties, SettingsError, flag, value};
 use crate::{Stream, store};
 

@@ -9,10 +9,10 @@ use rustls::{ClientConfig, SignatureScheme};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
-use super::reloading::Reloading;
 use super::trust::Trust;
 use super::verifier::OfServers;
 use super::{ReadAhead, algorithms};
+use crate::reloading::Reloading;
 use crate::settings::{Properties, SettingsError};
 use crate::{ConnectError, Stream, store};
 

@@ -5,7 +5,6 @@ mod algorithms;
 mod connector;
 mod own;
 mod read_ahead;
-mod reloading;
 mod subject;
 mod trust;
 mod verifier;

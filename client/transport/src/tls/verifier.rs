@@ -11,10 +11,10 @@ use rustls::server::ParsedCertificate;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
 
-use super::reloading::Reloading;
 use super::subject;
 use super::trust::Trust;
 use super::version_one::VersionOne;
+use crate::reloading::Reloading;
 
 pub(super) static ALGORITHMS: LazyLock<WebPkiSupportedAlgorithms> =
     LazyLock::new(|| default_provider().signature_verification_algorithms);

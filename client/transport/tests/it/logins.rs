@@ -47,7 +47,7 @@ impl LoginChannel for Accepting {
 /// What follows `Bearer` in the client's message.
 async fn sent(client: &ClientSecurity) -> Result<String, ConnectError> {
     let mut broker = Accepting(Bytes::new());
-    in_time(client.log_in_again(&mut broker)).await?;
+    in_time(client.log_in_again(&mut broker, "localhost")).await?;
     let request = String::from_utf8_lossy(&broker.0);
     Ok(request.split_once("Bearer ").unwrap().1.replace('\x01', " ").trim().to_owned())
 }
@@ -108,8 +108,13 @@ async fn a_file_is_read_at_each_login_and_sent_only_if_it_is_a_jwt() {
 #[test]
 fn settings_are_refused_with_their_key_and_never_shown() {
     let jaas = |text| [("sasl.jaas.config", text)];
+    let no_keytab = match transport::kerberos::MISSING {
+        Some(_) => "sasl.mechanism: GSSAPI (Kerberos) needs the feature `kerberos`",
+        None => "sasl.jaas.config: GSSAPI needs the options useKeyTab=true",
+    };
     for (mechanism, text, expected) in [
-        ("GSSAPI", "", "sasl.mechanism: GSSAPI (Kerberos) is not supported"),
+        ("GSSAPI", "", no_keytab),
+        ("", "Krb5LoginModule required useTicketCache=true;", no_keytab),
         ("", "", "sasl.mechanism: it is missing"),
         (
             "PLAIN",

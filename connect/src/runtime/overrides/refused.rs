@@ -17,8 +17,12 @@ pub(super) fn refused<'a>(
         return Some((TOKEN_URL, "a connector can name only an http: or https: URL"));
     }
     let entry = overrides.get(JAAS).and_then(|text| jaas::parse(text.trim()).ok());
-    if entry.is_some_and(|entry| entry.options.keys().any(|name| name.ends_with(".location"))) {
+    let names = |is: fn(&String) -> bool| entry.iter().flat_map(|of| of.options.keys()).any(is);
+    if names(|name| name.ends_with(".location")) {
         return Some((JAAS, "a connector's options can name no file; give the PEM in the value"));
+    }
+    if names(|name| name == "keyTab") {
+        return Some((JAAS, "a connector's options can name no keytab"));
     }
     let protocol = overrides.get(PROTOCOL).or(inherited.get(PROTOCOL))?;
     let login = overrides.keys().find(|key| key.starts_with("sasl."))?;
@@ -36,6 +40,7 @@ mod tests {
         for (protocol, entry, is_refused) in [
             ("SASL_SSL", r#"M required username=c password="a.location";"#, false),
             ("SASL_SSL", r#"M required ssl.keystore.location="/key";"#, true),
+            ("SASL_SSL", r#"M required keyTab="/key";"#, true),
             ("ssl", "M required username=c password=own;", true),
         ] {
             let overrides = one(JAAS, entry);

@@ -45,6 +45,10 @@ public final class Logins {
             config.putAll(Map.of("security.protocol", "SSL", "ssl.keystore.type", "PEM", "ssl.keystore.location", attempt.get("certificate").asText()));
             return config;
         }
+        if (attempt.has("kerberos")) {
+            config.putAll(Map.of("security.protocol", "SASL_SSL", "sasl.jaas.config", attempt.get("kerberos").asText(), "sasl.kerberos.service.name", attempt.get("service").asText()));
+            return config;
+        }
         String mechanism = attempt.get("mechanism").asText(), user = attempt.get("user").asText(), password = attempt.get("password").asText();
         String login = " required username=\"" + user + "\" password=\"" + password + "\" tokenauth=" + attempt.has("delegated") + ";";
         config.putAll(Map.of("security.protocol", "SASL_SSL", "sasl.mechanism", mechanism));

@@ -7,6 +7,7 @@ use anyhow::{Result, anyhow};
 use e2e::process;
 use e2e::vltava::{self, Server};
 
+use super::realm;
 use crate::java::Java;
 
 pub(super) const PLAIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
@@ -67,7 +68,7 @@ impl Broker {
 
 fn ours(file: &Path) -> Result<Command> {
     let mut command = vltava::command(["broker", "--config"])?;
-    command.arg(file).env("RUST_LOG", "trace");
+    command.arg(file).env("RUST_LOG", "trace").env("KRB5_CONFIG", file.with_file_name(realm::CONF));
     Ok(command)
 }
 
@@ -76,7 +77,11 @@ fn kafka(file: &Path, jwks: &str) -> Result<Command> {
     let mut format = java.program("kafka.tools.StorageTool");
     process::run(format.args(["format", "-t", "c2VjdXJpdHktdGVzdC1pZA", "-c"]).arg(file), "")?;
     let mut command = java.program("kafka.Kafka");
-    let options = format!("{ALLOWED_URLS}={jwks} -Dlog4j2.level=INFO");
+    let kerberos = file.with_file_name(realm::CONF);
+    let options = format!(
+        "{ALLOWED_URLS}={jwks} -Dlog4j2.level=INFO -Djava.security.krb5.conf={}",
+        kerberos.display()
+    );
     command.arg(file).env("JAVA_TOOL_OPTIONS", options);
     Ok(command)
 }

@@ -2,7 +2,9 @@
 
 mod brokers;
 mod certificates;
+mod kerberos;
 mod logins;
+mod realm;
 mod rights;
 mod secrets;
 mod site;

@@ -1,4 +1,4 @@
-//! [`Reloading`]: what is made from key and trust stores, made anew when their files change.
+//! [`Reloading`]: what is made from key stores, trust stores or a keytab, made anew when their files change.
 
 use std::fmt;
 use std::os::unix::fs::MetadataExt;
@@ -17,7 +17,11 @@ type Load<T> = fn(&Properties) -> Result<T, SettingsError>;
 /// Inode, length and time of a file. Links are followed: a Secret's volume changes by one.
 type Stamp = Option<(u64, u64, Option<SystemTime>)>;
 
-pub(super) struct Reloading<T> {
+pub(crate) struct Reloading<T> {
+    /// What the log calls it.
+    what: &'static str,
+    /// The keys that name files.
+    keys: &'static [&'static str],
     properties: Properties,
     load: Load<T>,
     current: Mutex<Arc<T>>,
@@ -26,33 +30,43 @@ pub(super) struct Reloading<T> {
 
 struct Seen {
     at: Instant,
-    stamps: [Stamp; FILE_KEYS.len()],
+    stamps: Vec<Stamp>,
 }
 
 impl Seen {
-    fn now(properties: &Properties) -> Self {
-        let stamps = FILE_KEYS.map(|key| {
+    fn now(keys: &[&str], properties: &Properties) -> Self {
+        let stamps = keys.iter().map(|key| {
             let file = std::fs::metadata(value(properties, key)?).ok()?;
             Some((file.ino(), file.len(), file.modified().ok()))
         });
-        Self { at: Instant::now(), stamps }
+        Self { at: Instant::now(), stamps: stamps.collect() }
     }
 }
 
 impl<T> Reloading<T> {
-    pub(super) fn new(properties: &Properties, load: Load<T>) -> Result<Self, SettingsError> {
+    /// For the stores of TLS.
+    pub(crate) fn new(properties: &Properties, load: Load<T>) -> Result<Self, SettingsError> {
+        Self::of("certificates", &FILE_KEYS, properties, load)
+    }
+
+    pub(crate) fn of(
+        what: &'static str,
+        keys: &'static [&'static str],
+        properties: &Properties,
+        load: Load<T>,
+    ) -> Result<Self, SettingsError> {
         // Looked at before they are read, so that a change in between is noticed.
-        let seen = Mutex::new(Seen::now(properties));
+        let seen = Mutex::new(Seen::now(keys, properties));
         let current = Mutex::new(Arc::new(load(properties)?));
-        Ok(Self { properties: properties.clone(), load, current, seen })
+        Ok(Self { what, keys, properties: properties.clone(), load, current, seen })
     }
 
     /// The newest value that could be loaded. While one caller loads, the others get the old one.
-    pub(super) fn get(&self) -> Arc<T> {
+    pub(crate) fn get(&self) -> Arc<T> {
         if let Some(mut seen) = self.seen.try_lock()
             && seen.at.elapsed() >= INTERVAL
         {
-            let before = std::mem::replace(&mut *seen, Seen::now(&self.properties));
+            let before = std::mem::replace(&mut *seen, Seen::now(self.keys, &self.properties));
             if before.stamps != seen.stamps {
                 self.reload();
             }
@@ -64,16 +78,16 @@ impl<T> Reloading<T> {
         match (self.load)(&self.properties) {
             Ok(loaded) => {
                 *self.current.lock() = Arc::new(loaded);
-                tracing::info!("changed certificates are in use for new connections");
+                tracing::info!("changed {} are in use for new connections", self.what);
             }
-            Err(error) => tracing::warn!(%error, "the certificates from before stay in use"),
+            Err(error) => tracing::warn!(%error, "the {} from before stay in use", self.what),
         }
     }
 }
 
 impl<T> fmt::Debug for Reloading<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let files = FILE_KEYS.iter().filter_map(|key| value(&self.properties, key));
+        let files = self.keys.iter().filter_map(|key| value(&self.properties, key));
         f.debug_list().entries(files).finish()
     }
 }

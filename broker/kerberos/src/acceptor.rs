@@ -1,0 +1,151 @@
+//! [`Service`]: the broker's half of a login.
+
+use security::sasl::{Continuation, Proved, Refusal, ServerExchange, Step};
+use security::short_names::ShortNames;
+
+use crate::encoding::{Value, integer, message, time};
+use crate::key::{Key, Usage, random_number};
+use crate::messages::{
+    AP_REP, AP_REP_SECRET, AP_REQ, AUTHENTICATOR, GSS_CHECKSUM, GSS_FLAGS_AT, GSS_MUTUAL,
+    MUTUAL_REQUIRED, TICKET, TICKET_SECRET, VERSION, exact_time, framed, unframed,
+};
+use crate::negotiation::Negotiation;
+use crate::wrap::Wrapping;
+use crate::{KerberosError, Keytab, Name, Replays, SECOND};
+
+/// The flag of a postdated ticket that the KDC has not validated.
+const INVALID: u8 = 1;
+
+/// What a broker checks a client's first token with.
+#[derive(Debug, Clone, Copy)]
+pub struct Service<'a> {
+    /// The broker's principal and keys.
+    pub keytab: &'a Keytab,
+    /// `sasl.kerberos.principal.to.local.rules`.
+    pub names: &'a ShortNames,
+    /// By how much clocks may differ.
+    pub skew: i64,
+}
+
+/// A token that is valid, unless it has come before.
+#[derive(Debug)]
+pub struct Accepted {
+    client: Name,
+    user: String,
+    /// The encrypted authenticator, its time, and a time before the oldest that any thread accepts now.
+    seen: (Vec<u8>, i64, i64),
+    /// The AP-REP, if the client has asked for it.
+    reply: Option<Vec<u8>>,
+    wrapping: Wrapping,
+}
+
+impl Service<'_> {
+    /// Takes a client's first token.
+    pub fn accept(&self, token: &[u8], now: i64) -> Result<Accepted, Refusal> {
+        let unnamed = |error| refusal("", &error);
+        let request = unframed(AP_REQ, token).map_err(unnamed)?;
+        let secret = self.open_ticket(request).map_err(unnamed)?;
+        let ticket = Value::first(&secret).and_then(|of| of.message(TICKET_SECRET));
+        let ticket = ticket.map_err(unnamed)?;
+        let client = Name::read(ticket, 2).map_err(unnamed)?;
+        let name = client.to_string();
+        let user = self.names.name_of(&client.components, &client.realm);
+        let user = user.map_err(|why| Refusal::new(&name, why))?;
+        let checked = self.check_lifetime(ticket, now);
+        let accepted =
+            checked.and_then(|()| self.authenticate(request, ticket, (client, user), now));
+        accepted.map_err(|error| refusal(&name, &error))
+    }
+
+    fn open_ticket(&self, request: Value<'_>) -> Result<Vec<u8>, KerberosError> {
+        let ticket = request.field(3)?.message(TICKET)?;
+        let service = Name::read(ticket, 1)?;
+        if !service.is_like(self.keytab.name()) {
+            return Err(KerberosError::OtherService(service.to_string()));
+        }
+        self.keytab.open(Usage::Ticket, ticket.field(3)?)
+    }
+
+    fn check_lifetime(&self, ticket: Value<'_>, now: i64) -> Result<(), KerberosError> {
+        let start = ticket.optional(6)?.map_or_else(|| ticket.field(5), Ok)?.time()?;
+        if ticket.field(0)?.flags()? & INVALID != 0 || start > now + self.skew {
+            return Err(KerberosError::NotYetValid);
+        }
+        if ticket.field(7)?.time()? < now - self.skew {
+            Err(KerberosError::Expired)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Checks that the client has the ticket's key.
+    fn authenticate(
+        &self,
+        request: Value<'_>,
+        ticket: Value<'_>,
+        (client, user): (Name, String),
+        now: i64,
+    ) -> Result<Accepted, KerberosError> {
+        let (session, sealed) = (Key::read(ticket.field(1)?)?, request.field(4)?);
+        let plain = session.open(Usage::Authenticator, sealed)?;
+        let authenticator = Value::first(&plain)?.message(AUTHENTICATOR)?;
+        if Name::read(authenticator, 1)? != client {
+            return Err(KerberosError::Malformed("the authenticator names another client"));
+        }
+        let made = exact_time(authenticator.field(5)?, authenticator.field(4)?)?;
+        if (made - now).abs() > self.skew {
+            return Err(KerberosError::ClockSkew(((made - now) / SECOND).unsigned_abs()));
+        }
+        let is_mutual = gss_flags(authenticator)? & GSS_MUTUAL != 0
+            || request.field(2)?.flags()? & MUTUAL_REQUIRED != 0;
+        let (key, sequence) = if is_mutual {
+            (Key::random(session.kind)?, random_number()?)
+        } else {
+            let key = authenticator.optional(6)?.map_or_else(|| Ok(session.clone()), Key::read)?;
+            (key, authenticator.optional(7)?.map_or(Ok(0), Value::integer)? as u32)
+        };
+        let wrapping = Wrapping { key, is_acceptor: true, is_acceptors_key: is_mutual, sequence };
+        let reply = is_mutual.then(|| reply(&session, made, &wrapping)).transpose()?;
+        let seen = (sealed.field(2)?.octets()?.to_vec(), made, now - self.skew - SECOND);
+        Ok(Accepted { client, user, seen, reply, wrapping })
+    }
+}
+
+impl Accepted {
+    /// Notes the token in `replays`, and answers it.
+    pub fn answer(self, replays: &mut Replays) -> Result<Step, Refusal> {
+        let (authenticator, made, oldest) = self.seen;
+        let admitted = replays.admit(&self.client, &authenticator, made, oldest);
+        admitted.map_err(|error| refusal(&self.client.to_string(), &error))?;
+        let negotiation = Box::new(Negotiation::new(Proved::user(&self.user), self.wrapping));
+        match self.reply {
+            Some(reply) => Ok(Step::Continue(ServerExchange::continued(negotiation), reply)),
+            None => negotiation.step(&[]),
+        }
+    }
+}
+
+fn gss_flags(authenticator: Value<'_>) -> Result<u8, KerberosError> {
+    let checksum = authenticator.field(3)?;
+    match (checksum.field(0)?.integer()?, checksum.field(1)?.octets()?.get(GSS_FLAGS_AT)) {
+        (GSS_CHECKSUM, Some(flags)) => Ok(*flags),
+        _ => Err(KerberosError::Malformed("the authenticator is not one of GSSAPI")),
+    }
+}
+
+/// The AP-REP, by which the broker shows that it could read the ticket.
+fn reply(session: &Key, made: i64, own: &Wrapping) -> Result<Vec<u8>, KerberosError> {
+    let secret = [
+        (0, time(made)?),
+        (1, integer(made % SECOND)),
+        (2, own.key.encode()),
+        (3, integer(own.sequence.into())),
+    ];
+    let sealed = session.seal(Usage::ServiceReply, &message(AP_REP_SECRET, &secret))?;
+    let reply = [(0, integer(VERSION)), (1, integer(AP_REP.into())), (2, sealed)];
+    Ok(framed(AP_REP, &message(AP_REP, &reply)))
+}
+
+fn refusal(user: &str, error: &KerberosError) -> Refusal {
+    Refusal { is_temporary: error.is_temporary(), ..Refusal::new(user, error) }
+}

@@ -1,0 +1,63 @@
+//! [`Initiator`]: the client's half of a login. It always has the broker prove its name too.
+
+use crate::encoding::{Value, integer};
+use crate::key::{Key, Usage, random_number};
+use crate::messages::{
+    AP_REP, AP_REP_SECRET, AP_REQ, GSS_CHECKSUM, GSS_FLAGS_AT, GSS_MUTUAL, MUTUAL_REQUIRED,
+    exact_time, framed, request, unframed,
+};
+use crate::wrap::{NO_LAYER, Wrapping};
+use crate::{KerberosError, Ticket};
+
+/// GSSAPI's flag for signed messages.
+const GSS_INTEGRITY: u8 = 32;
+
+/// A client that has sent its ticket.
+#[derive(Debug)]
+pub struct Initiator {
+    session: Key,
+    made: i64,
+    wrapping: Wrapping,
+}
+
+/// A client to which the broker has proved its name. It sends an empty message and gets an offer.
+#[derive(Debug)]
+pub struct Established(pub(crate) Wrapping);
+
+impl Initiator {
+    /// Begins a login, and returns the first token.
+    pub fn begin(ticket: &Ticket, now: i64) -> Result<(Self, Vec<u8>), KerberosError> {
+        let (key, sequence) = (Key::random(ticket.key.kind)?, random_number()?);
+        // The length of the channel bindings, zeros in their place, and the flags.
+        let mut checksum = [0; GSS_FLAGS_AT + 4];
+        (checksum[0], checksum[GSS_FLAGS_AT]) = (16, GSS_MUTUAL | GSS_INTEGRITY);
+        let more = [(6, key.encode()), (7, integer(sequence.into()))];
+        let kind = (Usage::Authenticator, MUTUAL_REQUIRED);
+        let token = framed(AP_REQ, &request(ticket, kind, (GSS_CHECKSUM, &checksum), &more, now)?);
+        let wrapping = Wrapping { key, is_acceptor: false, is_acceptors_key: false, sequence };
+        Ok((Self { session: ticket.key.clone(), made: now, wrapping }, token))
+    }
+
+    /// Takes the broker's answer to the first token.
+    pub fn verify(mut self, token: &[u8]) -> Result<Established, KerberosError> {
+        let plain = self.session.open(Usage::ServiceReply, unframed(AP_REP, token)?.field(2)?)?;
+        let reply = Value::first(&plain)?.message(AP_REP_SECRET)?;
+        if exact_time(reply.field(0)?, reply.field(1)?)? != self.made {
+            return Err(KerberosError::Malformed("the broker has answered another login"));
+        }
+        if let Some(key) = reply.optional(2)? {
+            (self.wrapping.key, self.wrapping.is_acceptors_key) = (Key::read(key)?, true);
+        }
+        Ok(Established(self.wrapping))
+    }
+}
+
+impl Established {
+    /// Takes the broker's offer, and returns the last token.
+    pub fn choose(self, offer: &[u8]) -> Result<Vec<u8>, KerberosError> {
+        match self.0.unwrap(offer)?[..] {
+            [layers, _, _, _] if layers & NO_LAYER[0] != 0 => self.0.wrap(&NO_LAYER),
+            _ => Err(KerberosError::Protection),
+        }
+    }
+}

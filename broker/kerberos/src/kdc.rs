@@ -1,0 +1,119 @@
+//! [`KdcRequest`]: a client's request for a [`Ticket`].
+
+use crate::encoding::{Value, fields, flags, integer, message, octets, sequence, text, time};
+use crate::key::{AES128, AES256, Key, Usage, random_number};
+use crate::messages::{VERSION, request};
+use crate::{KerberosError, Keytab, Name, SECOND};
+
+/// The numbers of messages. That of a reply is one more than its request's.
+const AS_REQ: u8 = 10;
+const TGS_REQ: u8 = 12;
+const AS_REP_SECRET: u8 = 25;
+const TGS_REP_SECRET: u8 = 26;
+const ERROR: u8 = 30;
+/// The types of what proves a client's name.
+const BY_TICKET: i64 = 1;
+const BY_TIMESTAMP: i64 = 2;
+/// The KDC shortens it to what it allows.
+const LIFETIME: i64 = 24 * 3600 * SECOND;
+
+/// A ticket for one service, with its key.
+#[derive(Debug, Clone)]
+pub struct Ticket {
+    pub(crate) client: Name,
+    pub(crate) encoded: Vec<u8>,
+    pub(crate) key: Key,
+    /// When it expires.
+    pub ends: i64,
+}
+
+/// What is sent to a KDC, and what its reply is checked with.
+#[derive(Debug)]
+pub struct KdcRequest {
+    bytes: Vec<u8>,
+    number: u8,
+    /// It decrypts the reply.
+    key: Key,
+    nonce: i64,
+    service: Name,
+}
+
+impl KdcRequest {
+    /// Asks for the ticket that gets other tickets. It proves the client's name at once, whether or not the KDC demands that.
+    pub fn first(keytab: &Keytab, now: i64) -> Result<Self, KerberosError> {
+        let (client, key, nonce) = (keytab.name(), keytab.newest()?, random_number()?.into());
+        let components = vec!["krbtgt".to_owned(), client.realm.clone()];
+        let service = Name { components, realm: client.realm.clone() };
+        let body = body(Some(client), &service, &[key.kind], nonce, now)?;
+        let timestamp = fields(&[(0, time(now)?), (1, integer(now % SECOND))]);
+        let bytes = encode(AS_REQ, BY_TIMESTAMP, &key.seal(Usage::Timestamp, &timestamp)?, body);
+        Ok(Self { bytes, number: AS_REQ, key: key.clone(), nonce, service })
+    }
+
+    /// Asks for a ticket for a service, with the ticket that [`Self::first`] got.
+    pub fn for_service(first: &Ticket, service: Name, now: i64) -> Result<Self, KerberosError> {
+        let (key, nonce) = (first.key.clone(), random_number()?.into());
+        let body = body(None, &service, &[AES256, AES128], nonce, now)?;
+        let checksum = key.checksum(Usage::RequestChecksum, &body)?;
+        let kind = (Usage::RequestAuthenticator, 0);
+        let proof = request(first, kind, (key.checksum_kind(), &checksum), &[], now)?;
+        let bytes = encode(TGS_REQ, BY_TICKET, &proof, body);
+        Ok(Self { bytes, number: TGS_REQ, key, nonce, service })
+    }
+
+    /// What is sent.
+    pub fn bytes(&self) -> &[u8] {
+        &self.bytes
+    }
+
+    /// Takes the KDC's reply.
+    pub fn ticket(&self, reply: &[u8]) -> Result<Ticket, KerberosError> {
+        let reply = Value::first(reply)?;
+        if let Ok(error) = reply.message(ERROR) {
+            return Err(KerberosError::Kdc(error.field(6)?.integer()?));
+        }
+        let reply = reply.message(self.number + 1)?;
+        let usage = if self.number == AS_REQ { Usage::FirstReply } else { Usage::LaterReply };
+        let plain = self.key.open(usage, reply.field(6)?)?;
+        // MIT's KDC gives both replies the second number.
+        let secret = Value::first(&plain)?;
+        let secret = secret.message(AS_REP_SECRET).or_else(|_| secret.message(TGS_REP_SECRET))?;
+        if secret.field(2)?.integer()? != self.nonce {
+            return Err(KerberosError::Malformed("the KDC has answered another request"));
+        }
+        let service = Name::read(secret, 9)?;
+        if !service.is_like(&self.service) {
+            return Err(KerberosError::OtherService(service.to_string()));
+        }
+        Ok(Ticket {
+            client: Name::read(reply, 3)?,
+            encoded: reply.field(5)?.whole.to_vec(),
+            key: Key::read(secret.field(0)?)?,
+            ends: secret.field(7)?.time()?,
+        })
+    }
+}
+
+fn body(
+    client: Option<&Name>,
+    service: &Name,
+    kinds: &[i64],
+    nonce: i64,
+    now: i64,
+) -> Result<Vec<u8>, KerberosError> {
+    let mut body = vec![(0, flags(0))];
+    body.extend(client.map(|client| (1, client.encode())));
+    body.extend([
+        (2, text(&service.realm)),
+        (3, service.encode()),
+        (5, time(now + LIFETIME)?),
+        (7, integer(nonce)),
+        (8, sequence(kinds.iter().copied().map(integer))),
+    ]);
+    Ok(fields(&body))
+}
+
+fn encode(number: u8, proof_kind: i64, proof: &[u8], body: Vec<u8>) -> Vec<u8> {
+    let proofs = sequence([fields(&[(1, integer(proof_kind)), (2, octets(proof))])]);
+    message(number, &[(1, integer(VERSION)), (2, integer(number.into())), (3, proofs), (4, body)])
+}

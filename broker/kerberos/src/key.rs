@@ -1,0 +1,120 @@
+//! [`Key`]: a key of one of the two AES types of RFC 3962.
+
+use std::fmt;
+
+use picky_krb::crypto::{Cipher, CipherSuite};
+use ring::rand::{SecureRandom, SystemRandom};
+use subtle::ConstantTimeEq;
+
+use crate::KerberosError;
+use crate::encoding::{Value, fields, integer, octets};
+
+pub(crate) const AES128: i64 = 17;
+pub(crate) const AES256: i64 = 18;
+
+/// What a key is used for: RFC 4120, 7.5.1, and RFC 4121, 2.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Usage {
+    Timestamp = 1,
+    Ticket = 2,
+    FirstReply = 3,
+    RequestChecksum = 6,
+    RequestAuthenticator = 7,
+    LaterReply = 8,
+    Authenticator = 11,
+    ServiceReply = 12,
+    AcceptorWrap = 22,
+    InitiatorWrap = 24,
+}
+
+#[derive(Clone)]
+pub(crate) struct Key {
+    /// The encryption type.
+    pub(crate) kind: i64,
+    bytes: Vec<u8>,
+}
+
+impl Key {
+    pub(crate) fn new(kind: i64, bytes: &[u8]) -> Result<Self, KerberosError> {
+        if bytes.len() != Self::length(kind)? {
+            return Err(KerberosError::Malformed("a key has the wrong length"));
+        }
+        Ok(Self { kind, bytes: bytes.to_vec() })
+    }
+
+    /// Fails for a type that is not supported.
+    pub(crate) fn length(kind: i64) -> Result<usize, KerberosError> {
+        match kind {
+            AES128 => Ok(16),
+            AES256 => Ok(32),
+            _ => Err(KerberosError::EncryptionType(kind)),
+        }
+    }
+
+    pub(crate) fn random(kind: i64) -> Result<Self, KerberosError> {
+        let mut bytes = vec![0; Self::length(kind)?];
+        SystemRandom::new().fill(&mut bytes).map_err(|_| KerberosError::Random)?;
+        Ok(Self { kind, bytes })
+    }
+
+    pub(crate) fn read(value: Value<'_>) -> Result<Self, KerberosError> {
+        Self::new(value.field(0)?.integer()?, value.field(1)?.octets()?)
+    }
+
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        fields(&[(0, integer(self.kind)), (1, octets(&self.bytes))])
+    }
+
+    /// Makes an `EncryptedData`.
+    pub(crate) fn seal(&self, usage: Usage, plain: &[u8]) -> Result<Vec<u8>, KerberosError> {
+        let sealed = self.cipher().encrypt(&self.bytes, usage as i32, plain);
+        let sealed = sealed.map_err(|_| KerberosError::Random)?;
+        Ok(fields(&[(0, integer(self.kind)), (2, octets(&sealed))]))
+    }
+
+    /// Decrypts an `EncryptedData`.
+    pub(crate) fn open(&self, usage: Usage, data: Value<'_>) -> Result<Vec<u8>, KerberosError> {
+        let (cipher, sealed) = (self.cipher(), data.field(2)?.octets()?);
+        // The library's `decrypt` compares the checksum in a time that depends on it.
+        let opened = cipher.decrypt_no_checksum(&self.bytes, usage as i32, sealed);
+        let opened = opened.map_err(|_| KerberosError::Integrity)?;
+        let signed = [&opened.confounder[..], &opened.plaintext[..]].concat();
+        let expected = cipher.encryption_checksum(&self.bytes, usage as i32, &signed);
+        same(&expected.map_err(|_| KerberosError::Integrity)?, &opened.checksum)?;
+        Ok(opened.plaintext)
+    }
+
+    pub(crate) fn checksum(&self, usage: Usage, bytes: &[u8]) -> Result<Vec<u8>, KerberosError> {
+        let hasher = self.cipher().checksum_type().hasher();
+        hasher.checksum(&self.bytes, usage as i32, bytes).map_err(|_| KerberosError::Integrity)
+    }
+
+    pub(crate) fn checksum_kind(&self) -> i64 {
+        u32::from(self.cipher().checksum_type()).into()
+    }
+
+    fn cipher(&self) -> Box<dyn Cipher> {
+        match self.kind {
+            AES128 => CipherSuite::Aes128CtsHmacSha196.cipher(),
+            _ => CipherSuite::Aes256CtsHmacSha196.cipher(),
+        }
+    }
+}
+
+impl fmt::Debug for Key {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Key").field("kind", &self.kind).finish_non_exhaustive()
+    }
+}
+
+/// Compares two checksums in constant time.
+pub(crate) fn same(one: &[u8], other: &[u8]) -> Result<(), KerberosError> {
+    if one.ct_eq(other).into() { Ok(()) } else { Err(KerberosError::Integrity) }
+}
+
+/// For a nonce or a sequence number. It has 30 bits, because some peers take those for signed numbers.
+pub(crate) fn random_number() -> Result<u32, KerberosError> {
+    let mut bytes = [0; 4];
+    SystemRandom::new().fill(&mut bytes).map_err(|_| KerberosError::Random)?;
+    Ok(u32::from_be_bytes(bytes) >> 2)
+}

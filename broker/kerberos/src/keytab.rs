@@ -1,0 +1,103 @@
+//! [`Keytab`]: one principal's keys, from a file in MIT's format of version 2.
+
+use std::cmp::Reverse;
+
+use crate::encoding::Value;
+use crate::key::{Key, Usage};
+use crate::{KerberosError, Name};
+
+const CUT_OFF: KerberosError = KerberosError::Malformed("an entry of the keytab is cut off");
+
+/// A principal and its keys of the supported types.
+#[derive(Debug)]
+pub struct Keytab {
+    name: Name,
+    /// With their version numbers. The newest is first, and of one version the strongest.
+    keys: Vec<(u32, Key)>,
+}
+
+struct Entry<'a> {
+    is_wanted: bool,
+    version: u32,
+    kind: i64,
+    key: &'a [u8],
+}
+
+impl Keytab {
+    /// Takes the keys of `name` from a file's bytes. Fails if there is none that can be used.
+    pub fn parse(bytes: &[u8], name: Name) -> Result<Self, KerberosError> {
+        let other = KerberosError::Malformed("it is not a keytab");
+        let mut rest = Input(bytes.strip_prefix(&[5, 2]).ok_or(other)?);
+        let (mut keys, mut lack) = (Vec::new(), KerberosError::NoKeys(name.to_string()));
+        while let Some(length) = rest.array().map(i32::from_be_bytes).filter(|length| *length != 0)
+        {
+            let record = rest.take(length.unsigned_abs() as usize).ok_or(CUT_OFF)?;
+            // A negative length is that of an entry which was removed.
+            let entry = (length > 0).then(|| Input(record).entry(&name).ok_or(CUT_OFF));
+            let Some(entry) = entry.transpose()?.filter(|entry| entry.is_wanted) else { continue };
+            match Key::new(entry.kind, entry.key) {
+                Ok(key) => keys.push((entry.version, key)),
+                Err(error) => lack = error,
+            }
+        }
+        keys.sort_by_key(|(version, key)| Reverse((*version, key.kind)));
+        if keys.is_empty() { Err(lack) } else { Ok(Self { name, keys }) }
+    }
+
+    /// Whose keys they are.
+    pub fn name(&self) -> &Name {
+        &self.name
+    }
+
+    pub(crate) fn newest(&self) -> Result<&Key, KerberosError> {
+        let first = self.keys.first().map(|(_, key)| key);
+        first.ok_or_else(|| KerberosError::NoKeys(self.name.to_string()))
+    }
+
+    /// Decrypts an `EncryptedData` with the key of its version. As in Java, the newest key stands in for a version that the keytab
+    /// lacks: keytabs that were made from a password often have a wrong number.
+    pub(crate) fn open(&self, usage: Usage, data: Value<'_>) -> Result<Vec<u8>, KerberosError> {
+        let kind = data.field(0)?.integer()?;
+        Key::length(kind)?;
+        let version = data.optional(1)?.map_or(Ok(0), Value::integer)?;
+        let mut keys = self.keys.iter().filter(|(_, key)| key.kind == kind);
+        match keys.clone().find(|(of, _)| i64::from(*of) == version) {
+            Some((_, key)) => key.open(usage, data),
+            None => {
+                let opened = keys.next().and_then(|(_, key)| key.open(usage, data).ok());
+                opened.ok_or(KerberosError::NoSuchKey { version, kind })
+            }
+        }
+    }
+}
+
+struct Input<'a>(&'a [u8]);
+
+impl<'a> Input<'a> {
+    fn entry(mut self, wanted: &Name) -> Option<Entry<'a>> {
+        let count = u16::from_be_bytes(self.array()?);
+        let realm = self.counted()?;
+        let components = (0..count).map(|_| self.counted()).collect::<Option<Vec<_>>>()?;
+        let is_wanted = realm == wanted.realm.as_bytes()
+            && components.into_iter().eq(wanted.components.iter().map(String::as_bytes));
+        // The type of the name and the time of the entry come first.
+        let [.., short_version] = self.array::<9>()?;
+        let kind = i16::from_be_bytes(self.array()?).into();
+        let key = self.counted()?;
+        let version = self.array().map(u32::from_be_bytes).filter(|version| *version != 0);
+        Some(Entry { is_wanted, version: version.unwrap_or(short_version.into()), kind, key })
+    }
+
+    fn take(&mut self, length: usize) -> Option<&'a [u8]> {
+        self.0.split_off(..length)
+    }
+
+    fn array<const N: usize>(&mut self) -> Option<[u8; N]> {
+        self.take(N)?.try_into().ok()
+    }
+
+    fn counted(&mut self) -> Option<&'a [u8]> {
+        let length = u16::from_be_bytes(self.array()?);
+        self.take(length.into())
+    }
+}

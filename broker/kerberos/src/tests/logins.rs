@@ -1,0 +1,104 @@
+use security::sasl::{Accounts, Proved, Refusal, ServerExchange, Step};
+
+use super::site::{Broker, MINUTE, NOW, Order, VALID};
+use super::{Rng, damaged, name};
+use crate::{Established, Initiator, KerberosError, Ticket};
+
+fn continued(step: Step) -> (ServerExchange, Vec<u8>) {
+    let Step::Continue(exchange, bytes) = step else { panic!("{step:?}") };
+    (exchange, bytes)
+}
+
+/// Both sides when the broker has made its offer, and that offer.
+fn offered(
+    broker: &Broker,
+    ticket: &Ticket,
+    clock: i64,
+) -> Result<(ServerExchange, Established, Vec<u8>), Refusal> {
+    let (initiator, token) = Initiator::begin(ticket, clock).unwrap();
+    let (exchange, reply) = continued(broker.ticket(&token)?);
+    let (exchange, offer) = continued(exchange.step(&[], broker)?);
+    Ok((exchange, initiator.verify(&reply).unwrap(), offer))
+}
+
+fn is_ann(step: &Result<Step, Refusal>) -> bool {
+    matches!(step, Ok(Step::Complete(proved, _)) if *proved == Proved::user("ann"))
+}
+
+#[test]
+fn a_ticket_under_any_key_of_the_keytab_logs_in_within_the_tolerance_for_clocks() {
+    let broker = Broker::new();
+    for (order, clock) in [
+        (VALID, NOW - 5 * MINUTE),
+        (Order { version: 3, key: 3, ends: NOW - 4 * MINUTE, ..VALID }, NOW),
+        (Order { version: 7, key: 3, starts: NOW + 4 * MINUTE, ..VALID }, NOW + 5 * MINUTE),
+    ] {
+        let (exchange, client, offer) = offered(&broker, &order.ticket(), clock).unwrap();
+        assert!(is_ann(&exchange.step(&client.choose(&offer).unwrap(), &broker)));
+    }
+}
+
+#[test]
+fn each_refusal_has_its_cause() {
+    let of_another = Ticket { client: name("bob"), ..VALID.ticket() };
+    for (ticket, clock, cause) in [
+        (Order { service: "web/h", key: 9, ..VALID }.ticket(), NOW, "another service, web/h@HOME"),
+        (Order { key: 9, ..VALID }.ticket(), NOW, "another key"),
+        (Order { version: 1, key: 1, ..VALID }.ticket(), NOW, "no key of version 1"),
+        (Order { kind: 23, ..VALID }.ticket(), NOW, "arcfour-hmac (23) is not supported"),
+        (Order { ends: NOW - 6 * MINUTE, ..VALID }.ticket(), NOW, "expired"),
+        (Order { starts: NOW + 6 * MINUTE, ..VALID }.ticket(), NOW, "not valid yet"),
+        (Order { flags: 1, ..VALID }.ticket(), NOW, "not valid yet"),
+        (Order { client: "ann@AWAY", ..VALID }.ticket(), NOW, "no rule"),
+        (VALID.ticket(), NOW - 6 * MINUTE, "by 360 s"),
+        (VALID.ticket(), NOW + 6 * MINUTE, "by 360 s"),
+        (of_another, NOW, "another client"),
+    ] {
+        let refusal = offered(&Broker::new(), &ticket, clock).unwrap_err();
+        assert!(refusal.cause.contains(cause), "{refusal:?}");
+        assert_eq!(refusal.is_temporary, cause == "not valid yet");
+    }
+}
+
+#[test]
+fn a_token_is_accepted_once_and_a_reply_only_by_its_login() {
+    let (broker, ticket) = (Broker::new(), VALID.ticket());
+    let (_, token) = Initiator::begin(&ticket, NOW).unwrap();
+    let (_, reply) = continued(broker.ticket(&token).unwrap());
+    assert_eq!(broker.ticket(&token).unwrap_err().cause, KerberosError::Replay.to_string());
+    assert!(Initiator::begin(&ticket, NOW + 1).unwrap().0.verify(&reply).is_err());
+}
+
+#[test]
+fn the_choice_is_the_clients_own_has_no_layer_and_cannot_change_the_user() {
+    let (broker, ticket) = (Broker::new(), VALID.ticket());
+    let choices: [(&[u8], bool); 4] =
+        [(b"\x01\0\0\0admin", true), (b"\x04\0\0\0", false), (b"\x01", false), (b"", false)];
+    for (choice, is_accepted) in choices {
+        let (exchange, client, _) = offered(&broker, &ticket, NOW).unwrap();
+        let step = exchange.step(&client.0.wrap(choice).unwrap(), &broker);
+        assert_eq!((is_ann(&step), step.is_ok()), (is_accepted, is_accepted));
+    }
+    let (exchange, _, offer) = offered(&broker, &ticket, NOW).unwrap();
+    assert!(exchange.step(&offer, &broker).is_err());
+    let (exchange, client, offer) = offered(&broker, &ticket, NOW).unwrap();
+    let mut rotated = client.choose(&offer).unwrap();
+    rotated[16..].rotate_right(12);
+    rotated[7] = 12;
+    assert!(is_ann(&exchange.step(&rotated, &broker)));
+}
+
+#[test]
+fn no_damaged_token_is_accepted_after_the_whole_one() {
+    let (broker, ticket) = (Broker::new(), VALID.ticket());
+    let (_, token) = Initiator::begin(&ticket, NOW).unwrap();
+    assert!(broker.ticket(&token).is_ok());
+    let (_, client, offer) = offered(&broker, &ticket, NOW).unwrap();
+    for seed in 0..2000 {
+        let rng = &mut Rng::with_seed(seed);
+        assert!(broker.ticket(&damaged(&token, rng)).is_err(), "seed {seed}");
+        let payload = client.0.unwrap(&damaged(&offer, rng));
+        assert!(payload.ok().is_none_or(|payload| payload == [1, 0, 0, 0]), "seed {seed}");
+    }
+    assert!(broker.ticket(&vec![0x60; 1 << 20]).is_err());
+}

@@ -1,0 +1,102 @@
+//! [`Files`]: `krb5.conf`, and the keytab that the options of a `Krb5LoginModule` name.
+
+use std::io;
+
+use kerberos::{Conf, Keytab, Name};
+
+use crate::login::JAAS;
+use crate::reloading::Reloading;
+use crate::settings::{flag, value};
+use crate::store::read_limited;
+use crate::{Properties, SettingsError};
+
+const KEYTAB: &str = "keyTab";
+const PRINCIPAL: &str = "principal";
+const CONF_OPTION: &str = "-Djava.security.krb5.conf=";
+const SYSTEM_CONF: &str = "/etc/krb5.conf";
+/// So many files of a configuration are read at most.
+const MAX_CONF_FILES: usize = 100;
+
+#[derive(Debug)]
+pub(super) struct Files {
+    pub(super) conf: Conf,
+    pub(super) keytab: Reloading<Keytab>,
+}
+
+impl Files {
+    pub(super) fn new(options: &Properties) -> Result<Self, SettingsError> {
+        let (Ok(true), Some(path), Some(principal)) =
+            (flag(options, "useKeyTab"), value(options, KEYTAB), value(options, PRINCIPAL))
+        else {
+            let reason = "GSSAPI needs the options useKeyTab=true, keyTab and principal; ticket caches and passwords are not supported";
+            return Err(SettingsError::new(JAAS, reason));
+        };
+        let conf = conf().map_err(|error| SettingsError::new("krb5.conf", error))?;
+        let name = Name::parse(principal, conf.default_realm()).ok_or_else(|| {
+            SettingsError::new(JAAS, "the principal has no realm, and krb5.conf no default_realm")
+        })?;
+        let path =
+            ["file:", "FILE:"].iter().find_map(|kind| path.strip_prefix(kind)).unwrap_or(path);
+        let source = [(KEYTAB, path.to_owned()), (PRINCIPAL, name.to_string())];
+        let source = source.map(|(key, value)| (key.to_owned(), value)).into();
+        Ok(Self { conf, keytab: Reloading::of("Kerberos keys", &[KEYTAB], &source, keytab)? })
+    }
+}
+
+fn keytab(source: &Properties) -> Result<Keytab, SettingsError> {
+    let path = value(source, KEYTAB).unwrap_or_default();
+    let wrong = |why: String| SettingsError::new(JAAS, format!("the keytab {path}: {why}"));
+    let name = value(source, PRINCIPAL).and_then(|name| Name::parse(name, None));
+    let name = name.ok_or_else(|| wrong("no principal is named".to_owned()))?;
+    let bytes = read_limited(path).map_err(|error| wrong(error.to_string()))?;
+    Keytab::parse(&bytes, name).map_err(|error| wrong(error.to_string()))
+}
+
+/// The file that Kafka's start script would be given, or else those of MIT's variable, or else the system's if it exists.
+fn conf() -> io::Result<Conf> {
+    let java = std::env::var("KAFKA_OPTS").unwrap_or_default();
+    let java = java.split_whitespace().rev().find_map(|option| option.strip_prefix(CONF_OPTION));
+    let named = java.map(str::to_owned).or_else(|| std::env::var("KRB5_CONFIG").ok());
+    let paths =
+        named.or_else(|| std::fs::exists(SYSTEM_CONF).ok()?.then(|| SYSTEM_CONF.to_owned()));
+    let (mut text, mut left) = (String::new(), MAX_CONF_FILES);
+    for path in paths.iter().flat_map(|paths| paths.split(':')).filter(|path| !path.is_empty()) {
+        append(path, &mut text, &mut left)?;
+    }
+    Ok(Conf::parse(&text))
+}
+
+/// Appends a file, with the files that it includes in their places.
+fn append(path: &str, text: &mut String, left: &mut usize) -> io::Result<()> {
+    let named = |error: io::Error| io::Error::other(format!("{path}: {error}"));
+    *left = left.checked_sub(1).ok_or_else(|| named(io::Error::other("too many includes")))?;
+    let mut section = "";
+    for line in String::from_utf8_lossy(&read_limited(path).map_err(named)?).lines() {
+        let included = match line.trim().split_once(char::is_whitespace) {
+            Some(("include", file)) => vec![file.trim().to_owned()],
+            Some(("includedir", folder)) => files_of(folder.trim()).map_err(named)?,
+            _ => {
+                section = if line.trim_start().starts_with('[') { line } else { section };
+                text.extend([line, "\n"]);
+                continue;
+            }
+        };
+        included.iter().try_for_each(|file| append(file, text, left))?;
+        text.extend([section, "\n"]);
+    }
+    Ok(())
+}
+
+/// Those that MIT's library reads: not hidden files, nor an editor's copies.
+fn files_of(folder: &str) -> io::Result<Vec<String>> {
+    let mut files = Vec::new();
+    for entry in std::fs::read_dir(folder)? {
+        let name = entry?.file_name().to_string_lossy().into_owned();
+        let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
+        if is_plain || (name.ends_with(".conf") && !name.starts_with('.')) {
+            files.push(format!("{folder}/{name}"));
+        }
+    }
+    files.sort();
+    Ok(files)
+}

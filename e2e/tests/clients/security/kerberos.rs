@@ -1,0 +1,143 @@
+//! Promise: clients log in with the tickets of a real KDC, as the user that the rules make of their principal, and as to Apache Kafka.
+
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use e2e::{process, vltava, wait};
+use serde_json::{Value, json};
+
+use super::DRIVERS;
+use super::brokers::{Broker, Make, PLAIN_MODULE, Settings, with_both};
+use super::certificates::{Certificates, STORE_PASSWORD};
+use super::realm::{REALM, Realm};
+use super::site::client_keys;
+use crate::java::Java;
+
+const BROKER: &str = "kafka/localhost";
+/// The rules make `alice` of it, who may use the topic `orders`.
+const ALICE: &str = "app-Alice/laptop";
+/// The rules make no user of it.
+const STRAY: &str = "stray/laptop";
+const REFUSED: &str = "SASL authentication error";
+
+struct Site {
+    realm: Realm,
+    broker: Broker,
+    certificates: Certificates,
+}
+
+#[test]
+fn clients_log_in_by_kerberos_and_are_refused_as_by_kafka() -> Result<()> {
+    with_both(|make| {
+        let folder = tempfile::tempdir()?;
+        let site = Site::start(make, folder.path())?;
+        site.admit_alice().and_then(|()| site.java()).with_context(|| format!("{make:?}"))?;
+        site.realm.kinit(ALICE)?;
+        site.kcat(&["-P", "-t", "orders"]).with_context(|| format!("{make:?}"))?;
+        if make == Make::Vltava {
+            // After SaslHandshake of version 0 the tokens are raw.
+            let old = "-L -X api.version.request=false -X broker.version.fallback=0.10.0";
+            ensure!(site.kcat(&old.split(' ').collect::<Vec<_>>())?.contains("orders"));
+            site.change_the_brokers_key()?;
+            let log = site.broker.server.log();
+            for cause in ["another service, web/localhost", "leaves / or @", "no key of version 2"]
+            {
+                ensure!(log.contains(cause), "the log does not say `{cause}`");
+            }
+        }
+        Ok(())
+    })
+    .map(drop)
+}
+
+impl Site {
+    fn start(make: Make, folder: &Path) -> Result<Self> {
+        let realm =
+            Realm::start(folder, &[BROKER, "web/localhost", "admin", "nobody", ALICE, STRAY])?;
+        let certificates = Certificates::make(folder)?;
+        let lines = format!(
+            "ssl.keystore.type=PKCS12\nssl.keystore.location={}\nssl.keystore.password={STORE_PASSWORD}
+ssl.truststore.type=PEM\nssl.truststore.location={}
+listener.name.logins.sasl.enabled.mechanisms=GSSAPI,PLAIN
+listener.name.logins.plain.sasl.jaas.config={PLAIN_MODULE} required username=admin password=pw user_admin=pw;
+listener.name.logins.gssapi.sasl.jaas.config={}
+sasl.kerberos.service.name=kafka
+sasl.kerberos.principal.to.local.rules=RULE:[2:$1@$0](app-.*@{REALM})s/app-(.*)@.*/$1/L,RULE:[2:$1@$0](stray@.*),DEFAULT",
+            certificates.path("broker.p12"),
+            certificates.path("ca.crt"),
+            realm.login(BROKER),
+        );
+        let settings =
+            Settings { listeners: &[("LOGINS", "SASL_SSL")], password: "pw", lines, jwks: "" };
+        Ok(Self { broker: Broker::start(make, folder, &settings)?, realm, certificates })
+    }
+
+    /// The super user makes the topic by our command line, and the ACL by Kafka's.
+    fn admit_alice(&self) -> Result<()> {
+        let (file, at) = (self.certificates.path("admin.properties"), &self.broker.addresses[0]);
+        let keys = client_keys(&self.certificates, "GSSAPI", &self.realm.login("admin"));
+        std::fs::write(&file, keys + "sasl.kerberos.service.name=kafka\n")?;
+        let mut ours = self.realm.around(vltava::command(["topic", "create", "orders"])?);
+        process::run(ours.args(["--bootstrap", at, "--command-config", &file]), "")?;
+        let mut acls = self
+            .realm
+            .around(Java::from_environment()?.program("org.apache.kafka.tools.AclCommand"));
+        acls.args("--add --allow-principal User:alice --producer --topic orders --consumer --group readers".split(' '));
+        process::run(acls.args(["--bootstrap-server", at, "--command-config", &file]), "").map(drop)
+    }
+
+    fn java(&self) -> Result<()> {
+        let attempts = [
+            (ALICE, "kafka", "\tok"),
+            ("nobody", "kafka", "TopicAuthorizationException"),
+            (ALICE, "web", "SaslAuthenticationException"),
+        ];
+        let input = Value::from_iter(attempts.map(|(principal, service, _)| {
+            json!({
+                "name": format!("java {principal} {service}"), "broker": self.broker.addresses[0],
+                "ca": self.certificates.path("ca.crt"), "kerberos": self.realm.login(principal), "service": service,
+            })
+        }));
+        let mut java =
+            self.realm.around(Java::from_environment()?.program(&format!("{DRIVERS}/Logins.java")));
+        let report = process::run(&mut java, &input.to_string())?;
+        for (principal, service, end) in attempts {
+            let name = format!("java {principal} {service}\t");
+            ensure!(
+                report.lines().any(|line| line.starts_with(&name) && line.contains(end)),
+                "{report}"
+            );
+        }
+        Ok(())
+    }
+
+    /// With the tickets in the cache.
+    fn kcat(&self, arguments: &[&str]) -> Result<String> {
+        let mut kcat = self.realm.command("kcat");
+        kcat.args(["-b", &self.broker.addresses[0], "-X", "security.protocol=SASL_SSL"]);
+        kcat.args(["-X", &format!("ssl.ca.location={}", self.certificates.path("ca.crt"))]);
+        process::run(
+            kcat.args(["-X", "sasl.kerberos.min.time.before.relogin=0"]).args(arguments),
+            "record",
+        )
+    }
+
+    fn kcat_is_refused(&self) -> Result<()> {
+        wait::until("a refusal", Duration::from_secs(30), || {
+            let error = self.kcat(&["-P", "-t", "orders"]).err().context("kcat is served")?;
+            ensure!(error.to_string().contains(REFUSED), error);
+            Ok(())
+        })
+    }
+
+    /// The cache has a ticket under the key from before. The new key is of the other type.
+    fn change_the_brokers_key(&self) -> Result<()> {
+        self.realm.change_key(BROKER, "aes128-cts")?;
+        self.kcat_is_refused()?;
+        self.realm.kinit(ALICE)?;
+        self.kcat(&["-P", "-t", "orders"])?;
+        self.realm.kinit(STRAY)?;
+        self.kcat_is_refused()
+    }
+}

@@ -1,0 +1,97 @@
+//! A Kerberos realm with MIT's KDC on the loopback address. All its files are in one folder.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::Result;
+use e2e::process;
+use e2e::vltava::{self, Server};
+
+pub(super) const REALM: &str = "SHOP.TEST";
+/// The file that brokers and clients read.
+pub(super) const CONF: &str = "krb5.conf";
+
+pub(super) struct Realm {
+    folder: PathBuf,
+    kdc: Option<Server>,
+}
+
+impl Realm {
+    /// Each principal gets a keytab, and must prove its name before the KDC answers.
+    pub(super) fn start(folder: &Path, principals: &[&str]) -> Result<Self> {
+        let mut realm = Self { folder: folder.to_owned(), kdc: None };
+        let (address, at) = (vltava::free_address()?, folder.display());
+        let conf = format!(
+            "include {at}/realms.conf\n[libdefaults]\ndefault_realm = {REALM}\nrdns = false\nqualify_shortname = \"\"\n\
+             dns_canonicalize_hostname = false\ndns_lookup_kdc = false\ndns_lookup_realm = false\nudp_preference_limit = 1\n"
+        );
+        let kdc = format!(
+            "[realms]\n{REALM} = {{\nkdc_listen = {address}\nkdc_tcp_listen = {address}\n\
+             database_name = {at}/principals\nkey_stash_file = {at}/stash\n}}\n"
+        );
+        std::fs::write(folder.join(CONF), conf)?;
+        std::fs::write(
+            folder.join("realms.conf"),
+            format!("[realms]\n{REALM} = {{\nkdc = {address}\n}}\n"),
+        )?;
+        std::fs::write(folder.join("kdc.conf"), kdc)?;
+        process::run(
+            realm.command("/usr/sbin/kdb5_util").args(["create", "-s", "-P", "master"]),
+            "",
+        )?;
+        for principal in principals {
+            realm.administer(&["addprinc", "-randkey", "+requires_preauth", principal])?;
+            realm.change_key(principal, "aes256-cts,aes128-cts")?;
+        }
+        let mut kdc = realm.command("/usr/sbin/krb5kdc");
+        kdc.arg("-n");
+        realm.kdc = Some(Server::start(kdc, &folder.join("kdc.log"))?.listens_on(address)?);
+        Ok(realm)
+    }
+
+    /// Gives a principal new keys of these types, and replaces its keytab by one with them alone.
+    pub(super) fn change_key(&self, principal: &str, types: &str) -> Result<()> {
+        let new = self.keytab("new");
+        self.administer(&["ktadd", "-k", &new, "-e", types, principal])?;
+        Ok(std::fs::rename(new, self.keytab(principal))?)
+    }
+
+    pub(super) fn keytab(&self, principal: &str) -> String {
+        format!("{}/{}.keytab", self.folder.display(), principal.replace('/', "_"))
+    }
+
+    /// The JAAS entry of a principal.
+    pub(super) fn login(&self, principal: &str) -> String {
+        format!(
+            "com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true keyTab=\"{}\" principal=\"{principal}@{REALM}\";",
+            self.keytab(principal)
+        )
+    }
+
+    /// Fills the ticket cache anew.
+    pub(super) fn kinit(&self, principal: &str) -> Result<()> {
+        let mut kinit = self.command("kinit");
+        process::run(kinit.args(["-k", "-t", &self.keytab(principal), principal]), "").map(drop)
+    }
+
+    pub(super) fn command(&self, program: &str) -> Command {
+        self.around(Command::new(program))
+    }
+
+    /// Has a program use this realm and its ticket cache.
+    pub(super) fn around(&self, mut command: Command) -> Command {
+        let conf = self.folder.join(CONF);
+        command.env("JAVA_TOOL_OPTIONS", format!("-Djava.security.krb5.conf={}", conf.display()));
+        command.env("KRB5_CONFIG", conf).env("KRB5_KDC_PROFILE", self.folder.join("kdc.conf"));
+        command.env("KRB5CCNAME", self.folder.join("tickets")).env("KRB5RCACHETYPE", "none");
+        command
+    }
+
+    fn administer(&self, arguments: &[&str]) -> Result<()> {
+        process::run(
+            self.command("/usr/sbin/kadmin.local").args(["-p", "root"]).args(arguments),
+            "",
+        )
+        .map(drop)
+    }
+}
