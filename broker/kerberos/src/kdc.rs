@@ -11,6 +11,8 @@ const TGS_REQ: u8 = 12;
 const AS_REP_SECRET: u8 = 25;
 const TGS_REP_SECRET: u8 = 26;
 const ERROR: u8 = 30;
+/// An error code.
+const SERVICE_UNAVAILABLE: i64 = 29;
 /// The types of what proves a client's name.
 const BY_TICKET: i64 = 1;
 const BY_TIMESTAMP: i64 = 2;
@@ -68,11 +70,10 @@ impl KdcRequest {
 
     /// Takes the KDC's reply.
     pub fn ticket(&self, reply: &[u8]) -> Result<Ticket, KerberosError> {
-        let reply = Value::first(reply)?;
-        if let Ok(error) = reply.message(ERROR) {
-            return Err(KerberosError::Kdc(error.field(6)?.integer()?));
+        if let Some(code) = error_code(reply) {
+            return Err(KerberosError::Kdc(code));
         }
-        let reply = reply.message(self.number + 1)?;
+        let reply = Value::first(reply)?.message(self.number + 1)?;
         let usage = if self.number == AS_REQ { Usage::FirstReply } else { Usage::LaterReply };
         let plain = self.key.open(usage, reply.field(6)?)?;
         // MIT's KDC gives both replies the second number.
@@ -92,6 +93,15 @@ impl KdcRequest {
             ends: secret.field(7)?.time()?,
         })
     }
+}
+
+/// Whether a KDC replies that it cannot serve anybody now, so that another one should be asked.
+pub fn is_kdc_unavailable(reply: &[u8]) -> bool {
+    error_code(reply) == Some(SERVICE_UNAVAILABLE)
+}
+
+fn error_code(reply: &[u8]) -> Option<i64> {
+    Value::first(reply).and_then(|reply| reply.message(ERROR)?.field(6)?.integer()).ok()
 }
 
 fn body(

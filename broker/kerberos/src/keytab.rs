@@ -54,20 +54,19 @@ impl Keytab {
         first.ok_or_else(|| KerberosError::NoKeys(self.name.to_string()))
     }
 
-    /// Decrypts an `EncryptedData` with the key of its version. As in Java, the newest key stands in for a version that the keytab
-    /// lacks: keytabs that were made from a password often have a wrong number.
+    /// Decrypts an `EncryptedData` with any key of its type: keytabs that were made from a password often have wrong version numbers.
     pub(crate) fn open(&self, usage: Usage, data: Value<'_>) -> Result<Vec<u8>, KerberosError> {
         let kind = data.field(0)?.integer()?;
         Key::length(kind)?;
         let version = data.optional(1)?.map_or(Ok(0), Value::integer)?;
         let mut keys = self.keys.iter().filter(|(_, key)| key.kind == kind);
-        match keys.clone().find(|(of, _)| i64::from(*of) == version) {
-            Some((_, key)) => key.open(usage, data),
-            None => {
-                let opened = keys.next().and_then(|(_, key)| key.open(usage, data).ok());
-                opened.ok_or(KerberosError::NoSuchKey { version, kind })
-            }
+        if let Some(plain) = keys.clone().find_map(|(_, key)| key.open(usage, data).ok()) {
+            return Ok(plain);
         }
+        if keys.any(|(of, _)| i64::from(*of) == version) {
+            return Err(KerberosError::Integrity);
+        }
+        Err(KerberosError::NoSuchKey { version, kind })
     }
 }
 

@@ -33,7 +33,7 @@ pub use acceptor::{Accepted, Service};
 pub use conf::Conf;
 pub use error::KerberosError;
 pub use initiator::{Established, Initiator};
-pub use kdc::{KdcRequest, Ticket};
+pub use kdc::{KdcRequest, Ticket, is_kdc_unavailable};
 pub use keytab::Keytab;
 pub use name::Name;
 pub use replays::Replays;

@@ -10,22 +10,39 @@ const MAX_ENTRIES: usize = 250_000;
 /// Clients are hashed into so many groups.
 const GROUPS: u64 = 4096;
 
-/// When it is full it forgets the oldest entry, and from then on refuses what is as old from the clients of that entry's group. So no
-/// token is accepted twice, and a client that fills it does not lock the others out.
+/// When it is full it forgets the oldest entry of the largest group, and from then on refuses what is as old from that group's clients.
+/// So no token is accepted twice, and a client that fills it does not lock out those of other groups.
 #[derive(Debug)]
 pub struct Replays {
-    /// The time of an authenticator, the hash of its bytes, and its client's group.
-    seen: BTreeSet<(i64, u64, usize)>,
-    /// For each group, the time of the newest entry that was forgotten early.
-    forgotten: Vec<i64>,
+    groups: Vec<Group>,
+    entries: usize,
     hasher: RandomState,
     limit: usize,
 }
 
+#[derive(Debug, Clone, Default)]
+struct Group {
+    /// The time of an authenticator, and the hash of its bytes.
+    seen: BTreeSet<(i64, u64)>,
+    /// The time of the newest entry that was forgotten early.
+    forgotten: Option<i64>,
+}
+
+impl Group {
+    /// Removes the entries from before `oldest`, and returns their number.
+    fn expire(&mut self, oldest: i64) -> usize {
+        let before = self.seen.len();
+        while self.seen.first().is_some_and(|(time, _)| *time < oldest) {
+            self.seen.pop_first();
+        }
+        before - self.seen.len()
+    }
+}
+
 impl Default for Replays {
     fn default() -> Self {
-        let forgotten = vec![i64::MIN; GROUPS as usize];
-        Self { seen: BTreeSet::new(), forgotten, hasher: RandomState::new(), limit: MAX_ENTRIES }
+        let groups = vec![Group::default(); GROUPS as usize];
+        Self { groups, entries: 0, hasher: RandomState::new(), limit: MAX_ENTRIES }
     }
 }
 
@@ -38,20 +55,32 @@ impl Replays {
         time: i64,
         oldest: i64,
     ) -> Result<(), KerberosError> {
-        while self.seen.first().is_some_and(|(time, ..)| *time < oldest) {
-            self.seen.pop_first();
-        }
-        let group = (self.hasher.hash_one(client) % GROUPS) as usize;
-        let entry = (time, self.hasher.hash_one(authenticator), group);
-        if time <= self.forgotten[group] || !self.seen.insert(entry) {
+        let (index, hash) = (self.group_of(client), self.hasher.hash_one(authenticator));
+        let group = &mut self.groups[index];
+        self.entries -= group.expire(oldest);
+        if Some(time) <= group.forgotten || !group.seen.insert((time, hash)) {
             return Err(KerberosError::Replay);
         }
-        if self.seen.len() > self.limit
-            && let Some((time, _, group)) = self.seen.pop_first()
-        {
-            self.forgotten[group] = self.forgotten[group].max(time);
+        self.entries += 1;
+        if self.entries > self.limit {
+            self.make_room(oldest);
         }
         Ok(())
+    }
+
+    fn group_of(&self, client: &Name) -> usize {
+        (self.hasher.hash_one(client) % GROUPS) as usize
+    }
+
+    fn make_room(&mut self, oldest: i64) {
+        self.entries -= self.groups.iter_mut().map(|group| group.expire(oldest)).sum::<usize>();
+        if self.entries > self.limit
+            && let Some(largest) = self.groups.iter_mut().max_by_key(|group| group.seen.len())
+            && let Some((time, _)) = largest.seen.pop_first()
+        {
+            largest.forgotten = Some(time);
+            self.entries -= 1;
+        }
     }
 }
 
@@ -71,9 +100,23 @@ mod tests {
                     Err(KerberosError::Replay)
                 );
             }
-            assert!(replays.seen.len() <= 4);
+            assert!(replays.entries <= 4);
         }
         assert_eq!(replays.admit(&client, b"other", 19, 19), Ok(()));
-        assert_eq!(replays.seen.len(), 2);
+        assert_eq!(replays.entries, 2);
+    }
+
+    #[test]
+    fn a_client_that_fills_the_cache_with_later_times_locks_no_other_out() {
+        let mut replays = Replays { limit: 8, ..Replays::default() };
+        let mut names = (0..).map(|number| Name::parse(&format!("u{number}@R"), None).unwrap());
+        let busy = names.next().unwrap();
+        let other = names.find(|name| replays.group_of(name) != replays.group_of(&busy)).unwrap();
+        for time in 100..120 {
+            assert_eq!(replays.admit(&busy, b"token", time, 0), Ok(()));
+        }
+        for time in [3, 2, 1] {
+            assert_eq!(replays.admit(&other, b"token", time, 0), Ok(()));
+        }
     }
 }

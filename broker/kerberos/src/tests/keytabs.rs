@@ -40,6 +40,16 @@ fn any_keytab_is_read_back_and_a_damaged_one_gives_an_error_or_a_usable_key() {
 }
 
 #[test]
+fn each_of_two_keys_with_one_version_number_opens_its_tickets() {
+    let file = keytab_file(&[("a/h", 1, 18, &[1; 32]), ("a/h", 1, 18, &[2; 32])]);
+    let keytab = Keytab::parse(&file, name("a/h")).unwrap();
+    for (byte, opens) in [(1, true), (2, true), (3, false)] {
+        let sealed = Key::new(18, &[byte; 32]).unwrap().seal(Usage::Ticket, b"ticket").unwrap();
+        assert_eq!(keytab.open(Usage::Ticket, Value::first(&sealed).unwrap()).is_ok(), opens);
+    }
+}
+
+#[test]
 fn a_ciphertext_of_any_length_is_refused() {
     for key in [Key::random(17).unwrap(), Key::random(18).unwrap()] {
         for length in 0..80 {

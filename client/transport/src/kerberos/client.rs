@@ -1,6 +1,5 @@
 //! [`Client`]: a client's keytab, and the tickets that it got with it.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
@@ -9,24 +8,28 @@ use protocol::ErrorCode;
 use security::sasl::Mechanism;
 
 use super::files::Files;
+use super::tickets::Tickets;
 use super::{kdc, now};
 use crate::login::wire::{authenticate, handshake};
 use crate::settings::value;
 use crate::{ConnectError, LoginChannel, Properties, SettingsError};
 
 const SERVICE: &str = "sasl.kerberos.service.name";
-/// Tickets for so many hosts are kept.
-const MAX_TICKETS: usize = 1024;
-/// After a renewal has failed, the old ticket is used for so many microseconds before the next.
-const RENEWAL_RETRY: i64 = 60_000_000;
+/// So many microseconds pass before a refused key is tried again: a KDC locks a principal out that fails often.
+const REFUSAL_KEPT: i64 = 30_000_000;
 
 pub(crate) struct Client {
     files: Files,
     service: String,
     /// Locked while a KDC is asked, so that many connections make one request.
-    kdcs: tokio::sync::Mutex<Vec<String>>,
-    /// By host, with the time at which to get a new one.
-    tickets: parking_lot::Mutex<BTreeMap<String, (Ticket, i64)>>,
+    kdcs: tokio::sync::Mutex<Kdcs>,
+    tickets: parking_lot::Mutex<Tickets<Ticket>>,
+}
+
+struct Kdcs {
+    addresses: Vec<String>,
+    /// Why they have refused the client, and until when they are not asked again.
+    refusal: Option<(KerberosError, i64)>,
 }
 
 impl Client {
@@ -44,12 +47,13 @@ impl Client {
         };
         let service = service.map_err(|why| SettingsError::new(SERVICE, why))?.to_owned();
         let realm = files.keytab.get().name().realm.clone();
-        let kdcs = files.conf.kdcs(&realm);
-        if kdcs.is_empty() {
+        let addresses = files.conf.kdcs(&realm);
+        if addresses.is_empty() {
             let reason = format!("it names no kdc of the realm {realm}, and DNS is not asked");
             return Err(SettingsError::new("krb5.conf", reason));
         }
-        Ok(Self { files, service, kdcs: kdcs.into(), tickets: parking_lot::Mutex::default() })
+        let kdcs = Kdcs { addresses, refusal: None }.into();
+        Ok(Self { files, service, kdcs, tickets: Tickets::new().into() })
     }
 
     /// Logs in to the broker at `host`, and returns how long the session lasts.
@@ -67,46 +71,44 @@ impl Client {
     }
 
     async fn ticket(&self, host: &str) -> Result<Ticket, ConnectError> {
-        let kept = || self.tickets.lock().get(host).cloned();
-        let fresh = || kept().filter(|(_, renewal)| now() < *renewal);
-        if let Some((ticket, _)) = fresh() {
+        if let Some(ticket) = self.tickets.lock().fresh(host, now()) {
             return Ok(ticket);
         }
         let mut kdcs = self.kdcs.lock().await;
-        if let Some((ticket, _)) = fresh() {
+        if let Some(ticket) = self.tickets.lock().fresh(host, now()) {
             return Ok(ticket);
         }
-        let (ticket, wait) = match self.fetch(&mut kdcs, host).await {
-            Ok(ticket) => {
-                let life = ticket.ends - now();
-                (ticket, life / 5 * 4)
+        // Before the wait: the caller may give up during it.
+        let old = self.tickets.lock().postpone_renewal(host, now());
+        match (self.fetch(&mut kdcs, host).await, old) {
+            (Ok(ticket), _) => {
+                self.tickets.lock().keep(host, ticket.clone(), ticket.ends, now());
+                Ok(ticket)
             }
-            Err(error) => {
-                let Some((old, _)) = kept().filter(|(old, _)| now() < old.ends) else {
-                    return Err(error);
-                };
+            (Err(error), Some(old)) => {
                 tracing::warn!(%error, host, "the Kerberos ticket from before stays in use");
-                (old, RENEWAL_RETRY)
+                Ok(old)
             }
-        };
-        let (mut tickets, renewal) = (self.tickets.lock(), ticket.ends.min(now() + wait));
-        if tickets.len() >= MAX_TICKETS {
-            tickets.pop_first();
+            (Err(error), None) => Err(error),
         }
-        tickets.insert(host.to_owned(), (ticket.clone(), renewal));
-        Ok(ticket)
     }
 
-    async fn fetch(&self, kdcs: &mut [String], host: &str) -> Result<Ticket, ConnectError> {
+    async fn fetch(&self, kdcs: &mut Kdcs, host: &str) -> Result<Ticket, ConnectError> {
         let keytab = self.files.keytab.get();
         let components = vec![self.service.clone(), host.to_ascii_lowercase()];
         let service = Name { components, realm: keytab.name().realm.clone() };
         let what = format!("{} gets no ticket for {service}", keytab.name());
         let failed = |error| failure(&what, &error);
+        if let Some((error, _)) = kdcs.refusal.clone().filter(|(_, until)| now() < *until) {
+            return Err(failed(error));
+        }
         let request = KdcRequest::first(&keytab, now()).map_err(failed)?;
-        let first = request.ticket(&kdc::ask(kdcs, request.bytes()).await?).map_err(failed)?;
+        let first = request.ticket(&kdc::ask(&mut kdcs.addresses, request.bytes()).await?);
+        let refusal = first.as_ref().err().filter(|error| !error.is_temporary());
+        kdcs.refusal = refusal.map(|error| (error.clone(), now() + REFUSAL_KEPT));
+        let first = first.map_err(failed)?;
         let request = KdcRequest::for_service(&first, service, now()).map_err(failed)?;
-        request.ticket(&kdc::ask(kdcs, request.bytes()).await?).map_err(failed)
+        request.ticket(&kdc::ask(&mut kdcs.addresses, request.bytes()).await?).map_err(failed)
     }
 }
 

@@ -34,5 +34,39 @@ async fn round_trip(address: &str, request: &[u8]) -> io::Result<Vec<u8>> {
     }
     let mut reply = vec![0; length as usize];
     stream.read_exact(&mut reply).await?;
+    if kerberos::is_kdc_unavailable(&reply) {
+        return Err(io::Error::other("it says that it is unavailable"));
+    }
     Ok(reply)
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    /// A KRB-ERROR with nothing but its code.
+    fn error(code: u8) -> [u8; 9] {
+        [0x7e, 7, 0x30, 5, 0xa6, 3, 2, 1, code]
+    }
+
+    async fn kdc_that_replies(reply: [u8; 9]) -> String {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap().to_string();
+        tokio::spawn(async move {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            stream.read_u32().await.unwrap();
+            stream.write_all(&[&[0, 0, 0, 9], &reply[..]].concat()).await.unwrap();
+        });
+        address
+    }
+
+    #[tokio::test]
+    async fn an_unavailable_kdc_is_passed_over_and_a_refusal_is_an_answer() {
+        let mut kdcs = [kdc_that_replies(error(29)).await, kdc_that_replies(error(6)).await];
+        let second = kdcs[1].clone();
+        assert_eq!(ask(&mut kdcs, b"").await.unwrap(), error(6));
+        assert_eq!(kdcs[0], second);
+    }
 }

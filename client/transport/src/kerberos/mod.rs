@@ -4,6 +4,7 @@ mod acceptor;
 mod client;
 mod files;
 mod kdc;
+mod tickets;
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
