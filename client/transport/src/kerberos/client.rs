@@ -74,12 +74,14 @@ impl Client {
         if let Some(ticket) = self.tickets.lock().fresh(host, now()) {
             return Ok(ticket);
         }
+        // Before any wait: the caller may give up during it.
+        let old = self.tickets.lock().postpone_renewal(host, now());
         let mut kdcs = self.kdcs.lock().await;
-        if let Some(ticket) = self.tickets.lock().fresh(host, now()) {
+        if old.is_none()
+            && let Some(ticket) = self.tickets.lock().fresh(host, now())
+        {
             return Ok(ticket);
         }
-        // Before the wait: the caller may give up during it.
-        let old = self.tickets.lock().postpone_renewal(host, now());
         match (self.fetch(&mut kdcs, host).await, old) {
             (Ok(ticket), _) => {
                 self.tickets.lock().keep(host, ticket.clone(), ticket.ends, now());
