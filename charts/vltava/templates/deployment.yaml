@@ -50,6 +50,9 @@ spec:
               value: {{ .Values.workerImage | default (include "vltava.image" .) }}
             - name: RUST_LOG
               value: {{ .Values.log | quote }}
+            # With transparent huge pages the allocator keeps up to three times the memory.
+            - name: MIMALLOC_ALLOW_THP
+              value: "0"
             - name: POD_NAME
               valueFrom:
                 fieldRef:
