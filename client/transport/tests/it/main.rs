@@ -4,8 +4,12 @@
 #[allow(dead_code, unreachable_pub, reason = "it is the public module of another crate")]
 #[path = "../../../../broker/testing/src/certificates.rs"]
 mod certificates;
+#[path = "../../../../broker/security/tests/it/damage.rs"]
+mod damage;
+mod damaged;
 mod handshakes;
 mod logins;
 mod pair;
+mod parsers;
 mod signers;
 mod stores;

@@ -1,0 +1,11 @@
+//! Any bytes as a JSON Web Token, and as a key set.
+#![no_main]
+
+#[allow(dead_code, reason = "other targets call the rest")]
+#[path = "../../tests/it/parsers.rs"]
+mod parsers;
+
+libfuzzer_sys::fuzz_target!(|data: &[u8]| {
+    parsers::token(data);
+    parsers::key_set(data);
+});

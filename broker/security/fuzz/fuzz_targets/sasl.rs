@@ -1,0 +1,11 @@
+//! Any bytes as the messages of PLAIN, SCRAM and OAUTHBEARER, in both directions.
+#![no_main]
+
+#[allow(dead_code, reason = "other targets call the rest")]
+#[path = "../../tests/it/parsers.rs"]
+mod parsers;
+
+libfuzzer_sys::fuzz_target!(|data: &[u8]| {
+    parsers::client_messages(data);
+    parsers::broker_messages(data);
+});

@@ -1,0 +1,12 @@
+//! Any bytes as JAAS text, as mapping rules, and as a list of initial users.
+#![no_main]
+
+#[allow(dead_code, reason = "other targets call the rest")]
+#[path = "../../tests/it/parsers.rs"]
+mod parsers;
+
+libfuzzer_sys::fuzz_target!(|data: &[u8]| {
+    parsers::jaas_text(data);
+    parsers::mapping_rules(data);
+    parsers::initial_users(data);
+});

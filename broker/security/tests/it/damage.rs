@@ -1,0 +1,32 @@
+//! Good input with a few random faults: it gets further into a parser than random bytes do.
+
+/// Bytes that mean something in one of the formats: separators, quotes, lengths, tags of DER, the first byte of a longer character.
+const SIGNS: &[u8] = b"\0\x01\n ,;=:.\"'\\/$*-{}[]()09e\x0c\x14\x1e\x30\x7f\x80\x84\xc5\xff";
+
+/// So many damaged copies of `whole`, always the same.
+pub(crate) fn damaged(whole: &[u8], copies: usize) -> impl Iterator<Item = Vec<u8>> {
+    let mut random = fastrand::Rng::with_seed(whole.len() as u64);
+    (0..copies).map(move |_| {
+        let mut bytes = whole.to_vec();
+        for _ in 0..random.usize(1..4) {
+            damage(&mut bytes, &mut random);
+        }
+        bytes
+    })
+}
+
+fn damage(bytes: &mut Vec<u8>, random: &mut fastrand::Rng) {
+    let at = random.usize(..=bytes.len());
+    let end = (at + random.usize(1..20)).min(bytes.len());
+    let sign = if random.bool() { SIGNS[random.usize(..SIGNS.len())] } else { random.u8(..) };
+    let (range, new) = match random.u8(..10) {
+        0 => (at..bytes.len(), Vec::new()),
+        1 => (at..end, Vec::new()),
+        2 => (at..at, bytes[at..end].to_vec()),
+        3 => (at..at, vec![sign]),
+        4 => (at..at, "ž".into()),
+        // Most keep the length, which a binary format has written down.
+        _ => (at..end.min(at + 1), vec![sign]),
+    };
+    bytes.splice(range, new);
+}

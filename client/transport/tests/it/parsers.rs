@@ -1,0 +1,52 @@
+//! The readers of stores and certificates, given any bytes. The tests in `damaged` and the targets in `fuzz` call the same functions.
+//! Each returns whether the input was accepted.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use transport::Properties;
+use transport::tls::{has_trust_store, own_principal};
+
+/// A certificate of version 1, and its key.
+pub(crate) const VERSION_ONE: &str = include_str!("../stores/version1.pem");
+const ROOT: &str = include_str!("../stores/root.pem");
+
+fn keys(pairs: &[(&str, &str)]) -> Properties {
+    pairs.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect()
+}
+
+/// A file as a key store and as a trust store. JKS is read without the store's password, whose digest would refuse any change.
+pub(crate) fn store(data: &[u8]) -> bool {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, data).unwrap();
+    let path = file.path().to_str().unwrap();
+    let password = if data.starts_with(&[0xfe, 0xed]) { "" } else { "store-secret" };
+    let own = keys(&[
+        ("ssl.keystore.location", path),
+        ("ssl.keystore.password", password),
+        ("ssl.key.password", "key-secret"),
+        ("ssl.truststore.certificates", ROOT),
+    ]);
+    let trusted = keys(&[("ssl.truststore.location", path), ("ssl.truststore.password", password)]);
+    let has_key = own_principal(&own).is_ok();
+    has_trust_store(&trusted).is_ok() || has_key
+}
+
+/// The keys of a client or broker that shows this certificate, has the key of [`VERSION_ONE`], and trusts its authority.
+pub(crate) fn showing(certificate: &[u8]) -> Properties {
+    let base64 = STANDARD.encode(certificate);
+    let pem = format!("-----BEGIN CERTIFICATE-----\n{base64}\n-----END CERTIFICATE-----\n");
+    keys(&[
+        ("ssl.keystore.key", VERSION_ONE),
+        ("ssl.keystore.certificate.chain", &pem),
+        ("ssl.truststore.certificates", ROOT),
+    ])
+}
+
+/// A certificate in DER, as a broker's own and in its trust store. Its subject is read if it has the key of [`VERSION_ONE`].
+pub(crate) fn certificate(data: &[u8]) -> bool {
+    let mut keys = showing(data);
+    let trusted = format!("{ROOT}{}", keys["ssl.keystore.certificate.chain"]);
+    keys.insert("ssl.truststore.certificates".to_owned(), trusted);
+    keys.insert("ssl.client.auth".to_owned(), "required".to_owned());
+    matches!(own_principal(&keys), Ok(Some(_)))
+}
