@@ -11,6 +11,7 @@
 //! | [`log`] | [`MetadataLog`]: keeps the records durably on a [`storage::disk::Disk`], replays, cuts and compacts them |
 //! | [`raft`] | [`raft::Raft`]: who leads, and what of the log is committed; without I/O |
 //! | [`node`] | [`QuorumNode`]: joins them all; what the broker and the simulation run |
+//! | `paged_map` | [`PagedMap`]: lets an image share with the one before it the topics that have not changed |
 //! | [`places`] | where a node may be that has moved |
 //! | [`identity`] | cluster id and node id of a data folder, so that a node never joins the wrong cluster |
 //!
@@ -34,6 +35,7 @@ pub mod identity;
 pub mod image;
 pub mod log;
 pub mod node;
+mod paged_map;
 pub mod places;
 pub mod raft;
 pub mod record;
@@ -45,4 +47,5 @@ pub use controller::{Command, Controller, Decision};
 pub use image::MetadataImage;
 pub use log::MetadataLog;
 pub use node::QuorumNode;
+pub use paged_map::PagedMap;
 pub use record::MetadataRecord;

@@ -33,10 +33,10 @@ impl Inner {
             // Before anybody else goes on: whoever has created a topic finds it known.
             self.on_every_slot(|inner, _, coordinator| inner.known.inform(coordinator));
         }
-        let deleted: Vec<(Str, Uuid)> = last
-            .topics()
-            .iter()
-            .filter(|old| image.topic_by_id(&old.id).is_none())
+        let changes = image.topics().changes_since(last.topics());
+        let deleted: Vec<(Str, Uuid)> = changes
+            .into_iter()
+            .filter_map(|(old, _)| old.filter(|old| image.topic_by_id(&old.id).is_none()))
             .map(|old| (old.name.clone(), old.id))
             .collect();
         *last = Arc::clone(image);

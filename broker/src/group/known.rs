@@ -7,7 +7,7 @@ use groups::{ConsumerConfigs, Topic, Topics};
 use parking_lot::RwLock;
 use protocol::Uuid;
 use quorum::MetadataImage;
-use quorum::image::{TopicImage, TopicsImage};
+use quorum::image::{TopicChange, TopicImage};
 
 use super::coordinator::Coordinator;
 use super::settings;
@@ -58,10 +58,10 @@ impl Known {
         let configs = settings_of(configs, image);
         let has_new_configs = configs != before.configs;
         let old = &before.topics;
-        let has_new_topics = !are_same(old.image.topics(), image.topics());
+        let changes = image.topics().changes_since(old.image.topics());
+        let has_new_topics = !changes.iter().all(is_same);
         if has_new_topics {
-            let is_created = |topic: &Arc<TopicImage>| old.by_id(&topic.id).is_none();
-            let has_created = image.topics().iter().any(is_created);
+            let has_created = changes.iter().any(|(before, _)| before.is_none());
             let last_created = if has_created { image.offset() } else { old.last_created };
             self.newest.write().topics =
                 Arc::new(ImageTopics { image: Arc::clone(image), last_created });
@@ -86,12 +86,9 @@ fn settings_of(configs: &Configs, image: &MetadataImage) -> Settings {
     (Arc::new(settings::consumers(configs, image)), Arc::new(settings::streams(configs, image)))
 }
 
-/// Whether these are the same topics, with as many partitions.
-fn are_same(a: &TopicsImage, b: &TopicsImage) -> bool {
-    let is_same = |(a, b): (&Arc<TopicImage>, &Arc<TopicImage>)| {
-        Arc::ptr_eq(a, b) || (a.id == b.id && a.partitions.len() == b.partitions.len())
-    };
-    std::ptr::eq(a, b) || (a.len() == b.len() && a.iter().zip(b.iter()).all(is_same))
+/// Whether it is the same topic, with as many partitions.
+fn is_same(&(before, now): &TopicChange<'_>) -> bool {
+    before.zip(now).is_some_and(|(before, now)| before.partitions.len() == now.partitions.len())
 }
 
 impl Topics for ImageTopics {

@@ -2,6 +2,8 @@
 
 mod apply;
 #[cfg(test)]
+mod change_tests;
+#[cfg(test)]
 mod failure_tests;
 mod host;
 #[cfg(test)]
@@ -146,7 +148,7 @@ impl Partitions {
     pub(super) fn reopen(&self) {
         let mut applied = self.applied.lock();
         // Under the lock: an image that is being applied may just have found none.
-        if self.view().by_name.values().any(|topic| topic.may_open()) {
+        if self.view().unopened().next().is_some() {
             let image = Arc::clone(&applied);
             self.apply_over(&mut applied, &image);
         }

@@ -8,6 +8,7 @@ use tokio_util::task::TaskTracker;
 
 use super::ReplicationSettings;
 use super::fetcher::Fetcher;
+use super::followed::Followed;
 use super::isr::{IsrChanges, IsrManager};
 use crate::broker_epoch::BrokerEpoch;
 use crate::clock::Clock;
@@ -55,33 +56,16 @@ impl Replication {
 
     async fn run(self, tasks: TaskTracker, shutdown: CancellationToken) {
         let mut fetchers: HashMap<Source, Feed> = HashMap::new();
+        let (mut followed, mut per_leader) = (Followed::default(), self.fetchers());
         let mut changes = self.partitions.changes();
         loop {
             changes.mark_unchanged();
             // Registered before the image is looked at: one that comes in between is not missed.
             let mut published = std::pin::pin!(self.image.published());
             published.as_mut().enable();
-            let mut wanted = self.wanted();
-            // A fetcher whose feed is dropped ends.
-            fetchers.retain(|source, _| wanted.contains_key(source));
-            for (source, partitions) in wanted.drain() {
-                let partitions: Arc<[_]> = partitions.into();
-                if let Some(feed) = fetchers.get(&source) {
-                    feed.send_if_modified(|fed| {
-                        let same = fed.len() == partitions.len()
-                            && fed.iter().zip(&*partitions).all(|(a, b)| Arc::ptr_eq(a, b));
-                        *fed = partitions;
-                        !same
-                    });
-                } else {
-                    let (feed, fed) = watch::channel(partitions);
-                    let fetcher = Fetcher::new(self.clone(), source, fed);
-                    let shutdown = shutdown.clone();
-                    tasks.spawn(async move {
-                        shutdown.run_until_cancelled(fetcher.run()).await;
-                    });
-                    fetchers.insert(source, feed);
-                }
+            let before = std::mem::replace(&mut per_leader, self.fetchers());
+            if followed.update(self.partitions.view()) || per_leader != before {
+                self.feed(&mut fetchers, wanted(&followed, per_leader), &tasks, &shutdown);
             }
             tokio::select! {
                 changed = changes.changed() => if changed.is_err() { return },
@@ -91,27 +75,51 @@ impl Replication {
         }
     }
 
+    /// Gives each fetcher its partitions, and starts those that are missing.
+    fn feed(
+        &self,
+        fetchers: &mut HashMap<Source, Feed>,
+        wanted: HashMap<Source, Vec<Arc<Partition>>>,
+        tasks: &TaskTracker,
+        shutdown: &CancellationToken,
+    ) {
+        // A fetcher whose feed is dropped ends.
+        fetchers.retain(|source, _| wanted.contains_key(source));
+        for (source, partitions) in wanted {
+            let partitions: Arc<[_]> = partitions.into();
+            if let Some(feed) = fetchers.get(&source) {
+                feed.send_if_modified(|fed| {
+                    let same = fed.len() == partitions.len()
+                        && fed.iter().zip(&*partitions).all(|(a, b)| Arc::ptr_eq(a, b));
+                    *fed = partitions;
+                    !same
+                });
+            } else {
+                let (feed, fed) = watch::channel(partitions);
+                let fetcher = Fetcher::new(self.clone(), source, fed);
+                let shutdown = shutdown.clone();
+                tasks.spawn(async move {
+                    shutdown.run_until_cancelled(fetcher.run()).await;
+                });
+                fetchers.insert(source, feed);
+            }
+        }
+    }
+
     /// `num.replica.fetchers`, which may change while the broker runs.
     fn fetchers(&self) -> u64 {
         let configured = self.configs.broker(&self.image.load(), "num.replica.fetchers");
         configured.and_then(|text| text.parse().ok()).unwrap_or(1).clamp(1, MAX_FETCHERS)
     }
+}
 
-    fn wanted(&self) -> HashMap<Source, Vec<Arc<Partition>>> {
-        let mut wanted: HashMap<Source, Vec<_>> = HashMap::new();
-        let fetchers = self.fetchers();
-        for partition in self.partitions.view().online() {
-            if let Some(leader) = partition.follows() {
-                let mut hasher = DefaultHasher::new();
-                (&*partition.topic, partition.index).hash(&mut hasher);
-                let number = hasher.finish() % fetchers;
-                wanted.entry((leader, number as u16)).or_default().push(Arc::clone(partition));
-            }
-        }
-        for partitions in wanted.values_mut() {
-            // The view's own order is not the same from image to image.
-            partitions.sort_unstable_by_key(|p| (p.topic_id, p.index));
-        }
-        wanted
+fn wanted(followed: &Followed, per_leader: u64) -> HashMap<Source, Vec<Arc<Partition>>> {
+    let mut wanted: HashMap<Source, Vec<_>> = HashMap::new();
+    for (leader, partition) in followed.iter() {
+        let mut hasher = DefaultHasher::new();
+        (&*partition.topic, partition.index).hash(&mut hasher);
+        let number = hasher.finish() % per_leader;
+        wanted.entry((*leader, number as u16)).or_default().push(Arc::clone(partition));
     }
+    wanted
 }

@@ -3,6 +3,7 @@
 //! | file | what |
 //! |---|---|
 //! | [`manager`] | follows the partitions' assignment: starts and feeds fetchers, one a leader broker and number |
+//! | [`followed`] | the partitions that follow a leader, kept up by what changes |
 //! | [`fetcher`] | one long poll after another to one leader; flushes, truncates, backs off |
 //! | [`session`] | what the leader knows already, so that a request names only what has changed (KIP-227) |
 //! | [`answer`] | what one partition does with its part of a leader's answer |
@@ -19,6 +20,7 @@
 pub(crate) mod alter_partition;
 mod answer;
 mod fetcher;
+mod followed;
 mod isr;
 mod manager;
 mod selector;

@@ -51,28 +51,38 @@ pub fn check_topic_name(name: &str) -> Result<(), NameError> {
 
 /// Checks that no topic exists whose name differs only by `.` and `_`.
 pub(super) fn check_collision(name: &str, topics: &TopicsImage) -> Result<(), NameError> {
-    let mixes = |c: char| matches!(c, '.' | '_');
-    if !name.contains(mixes) {
-        return Ok(());
+    let mut parts = name.split(['.', '_']);
+    // The ways to write the name so far that some topic begins with.
+    let mut spellings = Vec::from_iter(parts.next().map(str::to_owned));
+    for part in parts {
+        let longer = |begun: &String| ['.', '_'].map(|mark| format!("{begun}{mark}{part}"));
+        spellings = spellings.iter().flat_map(longer).filter(|s| topics.has_prefix(s)).collect();
     }
-    let flat = name.replace('.', "_");
-    let existing = topics.iter().find(|topic| {
-        topic.name.len() == name.len()
-            && topic.name.contains(mixes)
-            && *topic.name != *name
-            && topic.name.replace('.', "_") == flat
-    });
-    match existing {
+    match spellings.into_iter().find(|other| other != name && topics.by_name(other).is_some()) {
         None => Ok(()),
-        Some(topic) => {
-            Err(NameError::Collides { name: name.to_owned(), existing: topic.name.to_string() })
-        }
+        Some(existing) => Err(NameError::Collides { name: name.to_owned(), existing }),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn names_collide_that_differ_by_dots_and_underscores_alone() {
+        let mut image = crate::MetadataImage::default();
+        for (id, name) in (1..).zip(["a.b_c", "a_b.cd", "_x.", "plain"]) {
+            let topic_id = protocol::Uuid([id; 16]);
+            image.apply(&crate::MetadataRecord::Topic { name: name.into(), topic_id }).unwrap();
+        }
+        for (name, existing) in [("a_b.c", "a.b_c"), ("a.b.cd", "a_b.cd"), (".x_", "_x.")] {
+            let collides = NameError::Collides { name: name.into(), existing: existing.into() };
+            assert_eq!(check_collision(name, image.topics()), Err(collides));
+        }
+        for name in ["a.b_c", "a_b", "a-b.c", "a.b.c.", "_x", "plain", "plain."] {
+            assert_eq!(check_collision(name, image.topics()), Ok(()), "{name}");
+        }
+    }
 
     #[test]
     fn names() {

@@ -21,7 +21,7 @@ pub use endpoints::{Endpoint, EndpointsImage};
 pub use quotas::QuotasImage;
 pub use tokens::TokensImage;
 pub(crate) use topics::effective_min_isr;
-pub use topics::{PartitionImage, TopicImage, TopicsImage};
+pub use topics::{PartitionImage, TopicChange, TopicImage, TopicsImage};
 
 use self::tables::Tables;
 use crate::record::{BrokerChange, BrokerRecord, ConfigResource, MetadataRecord, PartitionRecord};

@@ -1,9 +1,9 @@
-use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use protocol::{Str, Uuid};
 
 use super::{ApplyError, ConfigMap};
+use crate::PagedMap;
 use crate::record::{ConfigResource, MetadataRecord, PartitionChange, PartitionRecord};
 
 /// A topic with its partitions and dynamic configs.
@@ -117,10 +117,13 @@ pub(crate) fn effective_min_isr(configured: usize, replicas: &[i32], adding: &[i
 /// All topics, by name and by id.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct TopicsImage {
-    by_name: BTreeMap<Str, Arc<TopicImage>>,
-    names: HashMap<Uuid, Str>,
+    by_name: PagedMap<Str, Arc<TopicImage>>,
+    names: PagedMap<Uuid, Str>,
     partitions: usize,
 }
+
+/// A topic as it was and as it is; `None` where there is none.
+pub type TopicChange<'a> = (Option<&'a Arc<TopicImage>>, Option<&'a Arc<TopicImage>>);
 
 impl TopicImage {
     /// A partition's state.
@@ -162,6 +165,26 @@ impl TopicsImage {
         self.by_name.values()
     }
 
+    /// The topics that are not as in `before`, each as it was and as it is, sorted by name. One that was deleted and made anew is there
+    /// twice: it has gone, and another has come. Between images that stem from each other this costs about what has changed.
+    pub fn changes_since<'a>(&'a self, before: &'a Self) -> Vec<TopicChange<'a>> {
+        let mut changes = Vec::new();
+        for change in self.by_name.differences(&before.by_name, Arc::ptr_eq) {
+            match change {
+                (Some(was), Some(is)) if was.id != is.id => {
+                    changes.extend([(Some(was), None), (None, Some(is))]);
+                }
+                change => changes.push(change),
+            }
+        }
+        changes
+    }
+
+    /// Whether the name of a topic begins so.
+    pub(crate) fn has_prefix(&self, prefix: &str) -> bool {
+        self.by_name.key_from(prefix).is_some_and(|name| name.starts_with(prefix))
+    }
+
     /// How many topics there are.
     pub fn len(&self) -> usize {
         self.by_name.len()
@@ -178,7 +201,7 @@ impl TopicsImage {
     }
 
     pub(super) fn add(&mut self, name: &str, id: Uuid) -> Result<(), ApplyError> {
-        if self.by_name.contains_key(name) || self.names.contains_key(&id) {
+        if self.by_name.get(name).is_some() || self.names.get(&id).is_some() {
             return Err(ApplyError::DuplicateTopic(name.to_owned()));
         }
         let name = Str::copy(name);

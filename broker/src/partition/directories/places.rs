@@ -116,9 +116,12 @@ impl Places {
         works: &[bool],
     ) -> Result<(), DiskError> {
         let mut counts = vec![0_usize; self.open.len()];
-        for place in self.of.values() {
-            if let Place::In(at) = place {
-                counts[*at] += 1;
+        // Only a choice between directories needs all replicas counted.
+        if self.open.len() > 1 && !replicas.is_empty() {
+            for place in self.of.values() {
+                if let Place::In(at) = place {
+                    counts[*at] += 1;
+                }
             }
         }
         let mut given = Vec::with_capacity(replicas.len());

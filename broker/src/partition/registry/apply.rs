@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use quorum::MetadataImage;
+use quorum::image::{TopicChange, TopicImage};
 use storage::Folder;
 
 use super::Partitions;
@@ -14,20 +15,21 @@ impl Partitions {
         self.throttles.configure(&self.configs, image, self.clock.monotonic_ms());
         let limit = "replica.alter.log.dirs.io.max.bytes.per.second";
         self.moves.limit(self.configs.broker_long(image, limit));
-        let reconfigured = self.broker_configs_differ(applied, image);
-        let mut next = PartitionsView::default();
-        let mut work = Vec::new();
+        let changes = image.topics().changes_since(applied.topics());
         // First of all: a topic that was deleted and made anew since the last image opens its logs in the same places.
-        self.remove_what_leaves(&old, applied, image);
-        for topic in image.topics().iter() {
-            let known = old.by_id(&topic.id);
-            let unchanged = !reconfigured
-                && applied.topic_by_id(&topic.id).is_some_and(|before| Arc::ptr_eq(before, topic));
-            match known {
-                Some(known) if unchanged && !known.may_open() => next.insert(Arc::clone(known)),
-                known => work.push((topic, known)),
+        self.remove_what_leaves(&old, &changes, image);
+        let mut next = PartitionsView::clone(&old);
+        for change in &changes {
+            if let (Some(deleted), None) = change {
+                next.remove(&deleted.id);
             }
         }
+        let topics = if self.broker_configs_differ(applied, image) {
+            image.topics().iter().collect()
+        } else {
+            changed_or_unopened(&old, &changes, image)
+        };
+        let work: Vec<_> = topics.into_iter().map(|topic| (topic, old.by_id(&topic.id))).collect();
         self.give_places(&work);
         for hosted in self.host_all(image, &work) {
             next.insert(Arc::new(hosted));
@@ -39,8 +41,8 @@ impl Partitions {
 
     /// Lets requests see other partitions from now on.
     pub(super) fn publish(&self, next: PartitionsView) {
-        self.metrics.partitions.set(next.online().count() as i64);
-        let offline = next.offline();
+        let (online, offline) = next.counts();
+        self.metrics.partitions.set(online as i64);
         self.metrics.offline_partitions.set(offline as i64);
         *self.view.write() = Arc::new(next);
         self.notify_of_change();
@@ -60,16 +62,11 @@ impl Partitions {
     fn remove_what_leaves(
         &self,
         old: &PartitionsView,
-        applied: &MetadataImage,
+        changes: &[TopicChange<'_>],
         image: &MetadataImage,
     ) {
         let mut leaving = Vec::new();
-        for topic in old.by_id.values() {
-            let before = applied.topic_by_id(&topic.id);
-            let now = image.topic_by_id(&topic.id);
-            if before.zip(now).is_some_and(|(before, now)| Arc::ptr_eq(before, now)) {
-                continue;
-            }
+        for topic in changes.iter().filter_map(|&(before, _)| old.by_id(&before?.id)) {
             for (index, slot) in (0..).zip(&topic.slots) {
                 if image.hosts(self.node_id, &topic.id, index) {
                     continue;
@@ -86,4 +83,17 @@ impl Partitions {
         }
         self.remove_logs(&leaving);
     }
+}
+
+/// The topics of `image` that are new or have changed, and those that have logs to open yet; sorted by name.
+fn changed_or_unopened<'a>(
+    old: &PartitionsView,
+    changes: &[TopicChange<'a>],
+    image: &'a MetadataImage,
+) -> Vec<&'a Arc<TopicImage>> {
+    let unopened = old.unopened().filter_map(|topic| image.topic_by_id(&topic.id));
+    let mut topics: Vec<_> = changes.iter().filter_map(|(_, now)| *now).chain(unopened).collect();
+    topics.sort_by(|a, b| a.name.cmp(&b.name));
+    topics.dedup_by_key(|topic| topic.id);
+    topics
 }

@@ -13,12 +13,11 @@ impl Partitions {
         self.metrics.offline_log_dirs.set(self.directories.offline() as i64);
         let _applying = self.applied.lock();
         let view = self.view();
-        let mut next = PartitionsView::default();
+        let mut next = PartitionsView::clone(&view);
         let mut count = 0;
         for topic in view.topics() {
             let fails = |slot: &Slot| matches!(slot, Slot::Online(of) if self.has_lost_home(of));
             if !topic.slots.iter().any(fails) {
-                next.insert(Arc::clone(topic));
                 continue;
             }
             let slots = topic.slots.iter().map(|slot| match slot {

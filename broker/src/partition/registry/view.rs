@@ -1,9 +1,9 @@
 //! The partitions of one moment.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
 use protocol::{ErrorCode, Str, Uuid};
+use quorum::PagedMap;
 
 use crate::partition::Partition;
 
@@ -45,11 +45,17 @@ impl HostedTopic {
     }
 
     /// Whether there are partitions that may be opened later, though the metadata says nothing new of them.
-    pub(super) fn may_open(&self) -> bool {
+    fn may_open(&self) -> bool {
         self.slots.iter().any(|slot| matches!(slot, Slot::NoRoom | Slot::Lost))
     }
 
-    fn online(&self) -> impl Iterator<Item = &Arc<Partition>> {
+    /// How many partitions should be served and are not.
+    fn offline(&self) -> usize {
+        self.slots.iter().filter(|slot| !matches!(slot, Slot::Online(_) | Slot::Elsewhere)).count()
+    }
+
+    /// Its partitions that are served.
+    pub(crate) fn online(&self) -> impl Iterator<Item = &Arc<Partition>> {
         self.slots.iter().filter_map(|slot| match slot {
             Slot::Online(partition) => Some(partition),
             _ => None,
@@ -57,11 +63,17 @@ impl HostedTopic {
     }
 }
 
-/// All topics at one moment. A request takes it once: further lookups cost no lock.
-#[derive(Debug, Default)]
+/// A topic as it was and as it is; `None` where there is none.
+type Change<'a> = (Option<&'a Arc<HostedTopic>>, Option<&'a Arc<HostedTopic>>);
+
+/// All topics at one moment. A request takes it once: further lookups cost no lock. The next view is a clone with what has changed.
+#[derive(Debug, Clone, Default)]
 pub(crate) struct PartitionsView {
-    pub(super) by_name: HashMap<Str, Arc<HostedTopic>>,
-    pub(super) by_id: HashMap<Uuid, Arc<HostedTopic>>,
+    by_name: PagedMap<Str, Arc<HostedTopic>>,
+    by_id: PagedMap<Uuid, Arc<HostedTopic>>,
+    unopened: PagedMap<Uuid, Arc<HostedTopic>>,
+    online: usize,
+    offline: usize,
 }
 
 impl PartitionsView {
@@ -84,14 +96,38 @@ impl PartitionsView {
         self.by_name.values().flat_map(|topic| topic.online())
     }
 
-    /// How many partitions should be served and are not.
-    pub(super) fn offline(&self) -> usize {
-        let slots = self.by_name.values().flat_map(|topic| &topic.slots);
-        slots.filter(|slot| !matches!(slot, Slot::Online(_) | Slot::Elsewhere)).count()
+    /// The topics whose entries are others than in `before`.
+    pub(crate) fn changes_since<'a>(&'a self, before: &'a Self) -> Vec<Change<'a>> {
+        self.by_id.differences(&before.by_id, Arc::ptr_eq)
     }
 
+    /// Topics with partitions that may be opened later, though the metadata says nothing new of them.
+    pub(super) fn unopened(&self) -> impl Iterator<Item = &Arc<HostedTopic>> {
+        self.unopened.values()
+    }
+
+    /// How many partitions are served, and how many should be and are not.
+    pub(super) fn counts(&self) -> (usize, usize) {
+        (self.online, self.offline)
+    }
+
+    /// Adds a topic, or replaces the one with its id. Another topic of its name must have been removed.
     pub(super) fn insert(&mut self, topic: Arc<HostedTopic>) {
+        self.remove(&topic.id);
+        self.online += topic.online().count();
+        self.offline += topic.offline();
+        if topic.may_open() {
+            self.unopened.insert(topic.id, Arc::clone(&topic));
+        }
         self.by_id.insert(topic.id, Arc::clone(&topic));
         self.by_name.insert(topic.name.clone(), topic);
+    }
+
+    pub(super) fn remove(&mut self, id: &Uuid) {
+        let Some(topic) = self.by_id.remove(id) else { return };
+        self.by_name.remove(&topic.name);
+        self.unopened.remove(id);
+        self.online -= topic.online().count();
+        self.offline -= topic.offline();
     }
 }

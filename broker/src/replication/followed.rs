@@ -1,0 +1,43 @@
+//! The partitions that this broker follows.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use protocol::Uuid;
+
+use crate::partition::{Partition, PartitionsView};
+
+/// The partitions that follow a leader, as of the last view. A partition gets another leader only together with a new entry of its
+/// topic in the view, so the partitions of other topics are not asked again.
+#[derive(Debug, Default)]
+pub(super) struct Followed {
+    view: Arc<PartitionsView>,
+    partitions: BTreeMap<(Uuid, i32), (i32, Arc<Partition>)>,
+}
+
+impl Followed {
+    /// Goes by a newer view. Returns whether that concerns a partition that follows, or did.
+    pub(super) fn update(&mut self, view: Arc<PartitionsView>) -> bool {
+        let mut is_concerned = false;
+        for (before, now) in view.changes_since(&self.view) {
+            for partition in before.into_iter().flat_map(|topic| topic.online()) {
+                let key = (partition.topic_id, partition.index);
+                is_concerned |= self.partitions.remove(&key).is_some();
+            }
+            for partition in now.into_iter().flat_map(|topic| topic.online()) {
+                if let Some(leader) = partition.follows() {
+                    let key = (partition.topic_id, partition.index);
+                    self.partitions.insert(key, (leader, Arc::clone(partition)));
+                    is_concerned = true;
+                }
+            }
+        }
+        self.view = view;
+        is_concerned
+    }
+
+    /// Each with its leader, sorted by topic id and index.
+    pub(super) fn iter(&self) -> impl Iterator<Item = &(i32, Arc<Partition>)> {
+        self.partitions.values()
+    }
+}

@@ -1,0 +1,72 @@
+//! What two maps do not have in common.
+
+use std::cmp::Ordering;
+use std::sync::Arc;
+
+use super::{Page, PagedMap};
+
+impl<K: Ord, V> PagedMap<K, V> {
+    /// The values in `before` and here of each key that only one of the two has, or whose values are not the same; sorted by key. The
+    /// maps need not stem from each other. Pages that they share are not read.
+    pub fn differences<'a>(
+        &'a self,
+        before: &'a Self,
+        mut is_same: impl FnMut(&V, &V) -> bool,
+    ) -> Vec<(Option<&'a V>, Option<&'a V>)> {
+        let (mut old, mut new) = (Cursor::of(before), Cursor::of(self));
+        let mut found = Vec::new();
+        loop {
+            if old.whole_page().zip(new.whole_page()).is_some_and(|(a, b)| Arc::ptr_eq(a, b)) {
+                old.skip_page();
+                new.skip_page();
+                continue;
+            }
+            let order = match (old.key(), new.key()) {
+                (Some(old), Some(new)) => old.cmp(new),
+                (Some(_), None) => Ordering::Less,
+                (None, Some(_)) => Ordering::Greater,
+                (None, None) => return found,
+            };
+            let was = if order.is_le() { old.take() } else { None };
+            let is = if order.is_ge() { new.take() } else { None };
+            if !was.zip(is).is_some_and(|(was, is)| is_same(was, is)) {
+                found.push((was, is));
+            }
+        }
+    }
+}
+
+/// What is left to read of a map.
+struct Cursor<'a, K, V> {
+    pages: &'a [Page<K, V>],
+    /// Entries of the first page that have been read.
+    at: usize,
+}
+
+impl<'a, K, V> Cursor<'a, K, V> {
+    fn of(map: &'a PagedMap<K, V>) -> Self {
+        Self { pages: &map.pages, at: 0 }
+    }
+
+    fn whole_page(&self) -> Option<&'a Page<K, V>> {
+        self.pages.first().filter(|_| self.at == 0)
+    }
+
+    fn skip_page(&mut self) {
+        *self = Self { pages: self.pages.get(1..).unwrap_or_default(), at: 0 };
+    }
+
+    fn key(&self) -> Option<&'a K> {
+        Some(&self.pages.first()?[self.at].0)
+    }
+
+    fn take(&mut self) -> Option<&'a V> {
+        let page = self.pages.first()?;
+        let value = &page[self.at].1;
+        self.at += 1;
+        if self.at == page.len() {
+            self.skip_page();
+        }
+        Some(value)
+    }
+}
