@@ -3,10 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crds::Topic;
 use crds::cluster::resource::Cluster;
 use kube::runtime::events::Reporter;
-use kube::runtime::reflector::Store;
 use kube::{Client, ResourceExt as _};
 
 use crate::api::ApiFailure;
@@ -16,12 +14,11 @@ use crate::config::OperatorConfig;
 use crate::connect_rest::ConnectRest;
 use crate::events::Events;
 use crate::fail_point::FailPoints;
-use crate::guarded::Guarded;
 use crate::installation::{Installation, Keeper};
 use crate::kafka::KafkaClients;
 use crate::metrics::Metrics;
 use crate::tenure::Tenure;
-use crate::topic::{Creations, Others, RecentClusters};
+use crate::topic::{Creations, Others, RecentClusters, TopicCache};
 
 /// Longest wait for an answer of a worker's HTTP port.
 pub(crate) const HTTP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -39,8 +36,7 @@ pub(crate) struct Context {
     pub(crate) fail_points: FailPoints,
     pub(crate) tenure: Tenure,
     pub(crate) installation: Installation,
-    /// The Topic controller's cache. It may lag: nothing destructive is decided by it.
-    pub(crate) topics: Store<Guarded<Topic>>,
+    pub(crate) topics: TopicCache,
     pub(crate) others: Others,
     pub(crate) creations: Creations,
     pub(crate) recent_clusters: RecentClusters,
@@ -53,7 +49,7 @@ impl Context {
         client: Client,
         config: OperatorConfig,
         metrics: Arc<Metrics>,
-        topics: Store<Guarded<Topic>>,
+        topics: TopicCache,
     ) -> Result<Self, reqwest::Error> {
         let http = transport::http::plain().timeout(HTTP_TIMEOUT).no_proxy().build()?;
         let reporter = Reporter {

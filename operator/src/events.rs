@@ -15,7 +15,7 @@ use kube::runtime::events::{Event, EventType, Recorder, Reporter};
 const MAX_NOTES: usize = 1_000;
 /// Most Events of Topics in [`WINDOW`] that are no warnings. Thousands may become ready at once, and their statuses say it too.
 const MAX_OF_TOPICS: u32 = 100;
-const WINDOW: Duration = Duration::from_secs(10);
+const WINDOW: Duration = Duration::from_secs(60);
 
 /// An object's UID, and a note.
 type Said = (Option<String>, Option<String>);

@@ -29,6 +29,7 @@ use crate::lease::{Leadership, LeaseError};
 use crate::metrics::Metrics;
 use crate::other_release;
 use crate::patience;
+use crate::topic::{self, TopicCache};
 use crate::watches::{
     Scope, any, of_cluster, of_connector, on_change, on_connect, on_topic, users_of,
 };
@@ -192,7 +193,6 @@ async fn control(
     expect::<StreamsApp>(&scope, "StreamsApp").await?;
     expect::<Rebalance>(&scope, "Rebalance").await?;
     let clusters = scope.controller::<Cluster>();
-    let topics = scope.controller::<Topic>();
     let connects = scope.controller::<Connect>();
     let connectors = scope.controller::<Connector>();
     let apps = scope.controller::<StreamsApp>();
@@ -208,12 +208,8 @@ async fn control(
             brokers,
             of_cluster::<Guarded<PersistentVolumeClaim>>,
         );
-    let known_topics = topics.store();
-    let topics = topics.watches(
-        scope.api::<Cluster>(),
-        any(),
-        on_change(known_topics.clone(), |t: &Topic| &t.spec.cluster_ref.name),
-    );
+    let (known_topics, writer) = TopicCache::with_writer();
+    let topics = topic::triggers(&scope, writer);
     let known = connects.store();
     let connects = scope.owning_workers(connects).watches(
         scope.api::<Cluster>(),
@@ -251,7 +247,7 @@ async fn control(
     let runs: [BoxFuture<'_, ()>; 8] = [
         Box::pin(control_registries(&scope, Arc::clone(&ctx), stop.clone())),
         Box::pin(drive::run(clusters, Arc::clone(&ctx), stop.clone())),
-        Box::pin(drive::run(topics, Arc::clone(&ctx), stop.clone())),
+        Box::pin(drive::topics::run(topics, Arc::clone(&ctx), stop.clone())),
         Box::pin(drive::run(connects, Arc::clone(&ctx), stop.clone())),
         Box::pin(drive::run(connectors, Arc::clone(&ctx), stop.clone())),
         Box::pin(drive::run(apps, Arc::clone(&ctx), stop.clone())),

@@ -11,12 +11,10 @@ use axum::extract::{Query, State};
 use axum::http::{Method, StatusCode, Uri};
 use axum::response::{IntoResponse as _, Response};
 use crds::connector::details::ConnectorDetails;
-use kube::runtime::reflector;
 use serde_json::{Value, json};
 
 use crate::config::OperatorConfig;
 use crate::context::Context;
-use crate::guarded::Guarded;
 use crate::metrics::Metrics;
 
 mod delete;
@@ -53,7 +51,7 @@ impl FakeApi {
         tokio::spawn(async move { axum::serve(listener, router).await });
         let config = kube::Config::new(format!("http://{address}").parse().unwrap());
         let client = kube::Client::try_from(config).unwrap();
-        let (topics, _) = reflector::store::<Guarded<crds::Topic>>();
+        let (topics, _) = crate::topic::TopicCache::with_writer();
         let operator = OperatorConfig {
             image: "vltava:1".into(),
             identity: "test".into(),

@@ -1,19 +1,22 @@
 //! Runs the steps of one kind for each of its objects, and writes what they found into the status.
 
 mod census;
+pub(crate) mod topics;
 
 use std::future::Future;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crds::{Condition, ConditionType, Reason};
-use futures_util::StreamExt as _;
+use futures_util::{Stream, StreamExt as _};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 use kube::core::error_boundary::InvalidObject;
 use kube::runtime::controller::{Action, Config, Controller, Error};
 use kube::runtime::events::{Event, EventType};
+use kube::runtime::reflector::Store;
+use kube::runtime::watcher;
 use serde::Serialize;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
@@ -22,12 +25,11 @@ use crate::api::{self, ApiFailure, Namespaced};
 use crate::context::Context;
 use crate::guarded::Guarded;
 use crate::installation::Keeper;
+use crate::metrics::Metrics;
 use crate::verdict::Verdict;
 
 /// Objects of one kind that are reconciled at once.
 const CONCURRENCY: u16 = 16;
-/// The same of Topics: thousands may come at once, and their passes mostly wait.
-const TOPICS_CONCURRENCY: u16 = 64;
 /// When to look again whether the lease is this operator's. If it is not, the process is about to end.
 const WITHOUT_LEASE: Duration = Duration::from_secs(5);
 /// When to look again whether another installation of the operator still looks after a namespace.
@@ -106,18 +108,34 @@ pub(crate) async fn run<K: Reconciled>(
     ctx: Arc<Context>,
     stop: CancellationToken,
 ) {
-    let concurrency = if K::KIND == crds::Topic::KIND { TOPICS_CONCURRENCY } else { CONCURRENCY };
-    let counting = census::keep(controller.store(), Arc::clone(&ctx.metrics));
+    let (store, metrics) = (controller.store(), Arc::clone(&ctx.metrics));
     let controller = controller
-        .with_config(Config::default().concurrency(concurrency))
+        .with_config(Config::default().concurrency(CONCURRENCY))
         .graceful_shutdown_on(stop.cancelled_owned());
     let results = controller.run(
         |object, ctx: Arc<Context>| async move { one::<K>(&object, &ctx).await },
-        |object, failure, ctx| {
-            Action::requeue(again(&ctx, &object.uid().unwrap_or_default(), failure).1)
-        },
+        retry::<K>,
         ctx,
     );
+    follow(results, store, metrics).await;
+}
+
+/// When to repeat a pass that has failed.
+fn retry<K: Reconciled>(
+    object: Arc<Guarded<K>>,
+    failure: &ApiFailure,
+    ctx: Arc<Context>,
+) -> Action {
+    Action::requeue(again(&ctx, &object.uid().unwrap_or_default(), failure).1)
+}
+
+/// Logs a controller's errors and counts its objects, until it ends.
+async fn follow<K: Reconciled, T>(
+    results: impl Stream<Item = Result<T, Error<ApiFailure, watcher::Error>>>,
+    store: Store<Guarded<K>>,
+    metrics: Arc<Metrics>,
+) {
+    let counting = census::keep(store, metrics);
     let running = results.for_each(|result| async {
         match result {
             Ok(_) | Err(Error::ObjectNotFound(_)) => {}

@@ -76,10 +76,6 @@ async fn topics(object: &StreamsApp, ctx: &Context, address: &str) -> Topics {
 
 /// Whether a Topic object stands for a topic of the application's cluster.
 fn is_promised(object: &StreamsApp, ctx: &Context, topic: &str) -> bool {
-    let stands_for_it = |t: &crds::Topic| {
-        t.kafka_name() == topic
-            && t.namespace() == object.namespace()
-            && t.spec.cluster_ref == object.spec.cluster_ref
-    };
-    ctx.topics.find(|guard| guard.0.as_ref().is_ok_and(stands_for_it)).is_some()
+    let namespace = object.namespace().unwrap_or_default();
+    !ctx.topics.standing_for(&namespace, &object.spec.cluster_ref.name, topic).is_empty()
 }

@@ -18,17 +18,16 @@ pub(crate) struct Found {
 pub(crate) async fn dereference(object: &Topic, ctx: &Context) -> Result<Found, ApiFailure> {
     let namespace = object.namespace().unwrap_or_default();
     let cluster = ctx.recent_clusters.get(ctx, &namespace, &object.spec.cluster_ref.name).await?;
-    let older = ctx.topics.find(|other| other.0.as_ref().is_ok_and(|other| yields(object, other)));
+    let all =
+        ctx.topics.standing_for(&namespace, &object.spec.cluster_ref.name, object.kafka_name());
+    let older = all.iter().find(|other| other.0.as_ref().is_ok_and(|other| yields(object, other)));
     Ok(Found { cluster, older: older.map(|older| older.name_any()) })
 }
 
-/// Two objects for one topic would fight for ever: the older one has it. Each pass asks this of all Topics, so it copies nothing.
+/// Two objects for one topic would fight for ever: the older one has it.
 fn yields(object: &Topic, other: &Topic) -> bool {
     let created = |topic: &Topic| topic.metadata.creation_timestamp.as_ref().map(|time| time.0);
-    other.kafka_name() == object.kafka_name()
-        && other.metadata.namespace == object.metadata.namespace
-        && other.spec.cluster_ref == object.spec.cluster_ref
-        && other.metadata.uid != object.metadata.uid
+    other.metadata.uid != object.metadata.uid
         && !api::is_deleted(other)
         && (created(other), &other.metadata.uid) < (created(object), &object.metadata.uid)
 }

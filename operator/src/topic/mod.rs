@@ -1,6 +1,7 @@
 //! `Topic`: created, grown and configured through Kafka's own admin protocol. Drift is put right.
 
 mod apply;
+mod cache;
 mod creations;
 mod delete;
 mod dereference;
@@ -8,6 +9,7 @@ mod grace;
 mod others;
 mod plan;
 mod recent;
+mod triggers;
 mod unready;
 mod validate;
 
@@ -15,9 +17,11 @@ use std::time::Duration;
 
 use crds::{Reason, Topic, TopicReassignment, TopicStatus};
 
+pub(crate) use self::cache::TopicCache;
 pub(crate) use self::creations::Creations;
 pub(crate) use self::others::Others;
 pub(crate) use self::recent::RecentClusters;
+pub(crate) use self::triggers::{Triggers, triggers};
 use crate::api::{self, ApiFailure};
 use crate::context::Context;
 use crate::drive::{Outcome, reconciled};
@@ -38,6 +42,8 @@ const POLL: Duration = Duration::from_secs(5);
 const MOVING: Duration = Duration::from_secs(2);
 /// When to try again what needs a person, in case the person changed something that sends no event.
 const STALLED: Duration = Duration::from_secs(30);
+/// Pauses before each further look for a topic that has just been created: the broker that is asked may learn of it after the controller.
+const UNTIL_SEEN: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(200)];
 
 async fn reconcile(object: &Topic, ctx: &Context) -> Result<Outcome<TopicStatus>, ApiFailure> {
     if api::is_deleted(object) {
@@ -49,7 +55,7 @@ async fn reconcile(object: &Topic, ctx: &Context) -> Result<Outcome<TopicStatus>
         Ok(cluster) => unready::judge(object, cluster, carry_out(object, ctx, cluster).await),
         Err(verdict) => Ok(Seen::only(verdict)),
     };
-    let topics = u32::try_from(ctx.topics.len()).unwrap_or(u32::MAX);
+    let topics = u32::try_from(ctx.topics.store.len()).unwrap_or(u32::MAX);
     Ok(outcome(object, verdict, RESYNC.max(RESYNC_PER_TOPIC.saturating_mul(topics))))
 }
 
@@ -114,7 +120,13 @@ async fn carry_out(
 
 /// A topic that has just been created, if it is ready already: that saves a pass and a write of the status.
 async fn as_made(object: &Topic, ctx: &Context, cluster: &ClusterFound) -> Option<Seen> {
-    let live = ctx.kafka.topic(&cluster.address, object.kafka_name()).await.ok()??;
+    let mut pauses = UNTIL_SEEN.into_iter();
+    let live = loop {
+        match ctx.kafka.topic(&cluster.address, object.kafka_name()).await.ok()? {
+            Some(live) => break live,
+            None => tokio::time::sleep(pauses.next()?).await,
+        }
+    };
     let is_done = matches!(plan::plan(&object.spec, Some(&live), false), plan::Plan::Nothing);
     let verdict = plan::ready(object, &live, cluster.copies);
     let is_ready = is_done && matches!(verdict, Verdict::Ready(..));

@@ -1,8 +1,10 @@
 //! Where there are many Topics, they share what was read of their Cluster: each change of it makes all of them look.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
+
+use tokio::sync::OnceCell;
 
 use crate::api::ApiFailure;
 use crate::context::Context;
@@ -10,14 +12,15 @@ use crate::references::ClusterFound;
 
 /// Topics from which on they do.
 const MANY: usize = 200;
-/// How old what they share may be.
+/// How long an answer is shared after it has come. A busy API server may take longer than this to answer.
 const FRESH: Duration = Duration::from_millis(500);
 
-type Read = HashMap<(String, String), (Instant, Option<ClusterFound>)>;
+/// Empty while the answer is waited for.
+type Read = Arc<OnceCell<(Instant, Option<ClusterFound>)>>;
 
-/// Clusters that were read a moment ago, by namespace and name.
+/// Clusters that are being read, or were a moment ago, by namespace and name.
 #[derive(Debug, Default)]
-pub(crate) struct RecentClusters(Mutex<Read>);
+pub(crate) struct RecentClusters(Mutex<HashMap<(String, String), Read>>);
 
 impl RecentClusters {
     pub(super) async fn get(
@@ -26,24 +29,52 @@ impl RecentClusters {
         namespace: &str,
         name: &str,
     ) -> Result<Option<ClusterFound>, ApiFailure> {
-        if ctx.topics.len() < MANY {
-            return ClusterFound::get(ctx, namespace, name).await;
+        let read = ClusterFound::get(ctx, namespace, name);
+        if ctx.topics.store.len() < MANY {
+            return read.await;
         }
-        let key = (namespace.to_owned(), name.to_owned());
-        let known = self.fresh().get(&key).cloned();
-        if let Some((_, found)) = known {
-            return Ok(found);
-        }
-        let begun = Instant::now();
-        let found = ClusterFound::get(ctx, namespace, name).await?;
-        self.fresh().insert(key, (begun, found.clone()));
-        Ok(found)
+        self.share((namespace.to_owned(), name.to_owned()), read).await
     }
 
-    fn fresh(&self) -> MutexGuard<'_, Read> {
-        let mut read = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let now = Instant::now();
-        read.retain(|_, (begun, _)| now.duration_since(*begun) < FRESH);
-        read
+    /// The answer of a read that is under way or recent; `read` runs if there is none, or if that fails.
+    async fn share(
+        &self,
+        key: (String, String),
+        read: impl Future<Output = Result<Option<ClusterFound>, ApiFailure>>,
+    ) -> Result<Option<ClusterFound>, ApiFailure> {
+        let shared = {
+            let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+            all.retain(|_, read| match read.get() {
+                Some((answered, _)) => answered.elapsed() < FRESH,
+                None => Arc::strong_count(read) > 1,
+            });
+            Arc::clone(all.entry(key).or_default())
+        };
+        let read = async { read.await.map(|found| (Instant::now(), found)) };
+        Ok(shared.get_or_try_init(|| read).await?.1.clone())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use futures_util::future::join_all;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn topics_that_ask_at_once_share_one_read_of_each_cluster() {
+        let (recent, reads) = (RecentClusters::default(), Cell::new(0));
+        let ask = |number: u32| {
+            recent.share(("shop".to_owned(), format!("c{}", number % 2)), async {
+                reads.set(reads.get() + 1);
+                tokio::task::yield_now().await;
+                Ok(None)
+            })
+        };
+        let all = tokio::time::timeout(Duration::from_secs(60), join_all((0..20).map(ask)));
+        assert!(all.await.unwrap().iter().all(Result::is_ok));
+        assert_eq!(reads.get(), 2);
     }
 }
