@@ -49,7 +49,9 @@ impl Scope {
     where
         K: Namespaced + Send + Sync + 'static,
     {
-        Controller::new(self.api::<K>(), any()).trigger_backoff(WatchBackoff::default())
+        // The cache takes a list when it is complete, and the pass for an object of an earlier page would have missed it.
+        let in_one_page = watcher::Config { page_size: None, ..any() };
+        Controller::new(self.api::<K>(), in_one_page).trigger_backoff(WatchBackoff::default())
     }
 
     /// Adds the watches of a kind that owns StatefulSets. Changes of pods show in them.

@@ -1,5 +1,7 @@
 //! Which Topics get a pass when a Topic or a Cluster changes.
 
+use std::sync::Arc;
+
 use crds::Topic;
 use crds::cluster::resource::Cluster;
 use futures_util::stream::{self, BoxStream};
@@ -35,9 +37,16 @@ pub(crate) fn triggers(scope: &Scope, mut writer: CacheWriter) -> Triggers {
 /// Takes an event into the cache, and says whom it concerns.
 fn due(writer: &mut CacheWriter, event: &Event<Guarded<Topic>>) -> Vec<Due> {
     let before = writer.apply(event);
-    let (Event::Apply(object) | Event::InitApply(object)) = event else { return Vec::new() };
+    let refs =
+        |all: Vec<Arc<Guarded<Topic>>>| all.iter().map(|object| Due::from_obj(object)).collect();
+    let object = match event {
+        Event::Apply(object) => object,
+        // The cache takes the pages of a list when the last one has come.
+        Event::InitDone => return refs(writer.cache.store.state()),
+        Event::Init | Event::InitApply(_) | Event::Delete(_) => return Vec::new(),
+    };
     let before = before.as_deref().and_then(|before| before.0.as_ref().ok());
-    let (Event::Apply(_), Ok(now)) = (event, &object.0) else {
+    let Ok(now) = &object.0 else {
         return vec![ObjectRef::from_obj(object)];
     };
     let edition = |topic: &Topic| (topic.uid(), topic.metadata.generation);
@@ -47,8 +56,7 @@ fn due(writer: &mut CacheWriter, event: &Event<Guarded<Topic>>) -> Vec<Due> {
         // It may take the topic from another object.
         None => {
             let (namespace, cluster) = (now.namespace().unwrap_or_default(), &now.spec.cluster_ref);
-            let all = writer.cache.standing_for(&namespace, &cluster.name, now.kafka_name());
-            all.iter().map(|object| ObjectRef::from_obj(object.as_ref())).collect()
+            refs(writer.cache.standing_for(&namespace, &cluster.name, now.kafka_name()))
         }
     }
 }
@@ -76,6 +84,16 @@ mod tests {
     use crate::topic::TopicCache;
     use crate::topic::cache::tests::topic;
     use crate::verdict::Verdict;
+
+    #[test]
+    fn listed_topics_are_due_when_the_cache_has_them() {
+        let (cache, mut writer) = TopicCache::with_writer();
+        for event in [Event::Init, Event::InitApply(Guarded(Ok(topic("lines", "lines"))))] {
+            assert!(due(&mut writer, &event).is_empty());
+        }
+        let due = due(&mut writer, &Event::InitDone);
+        assert!(due.len() == 1 && cache.store.get(&due[0]).is_some());
+    }
 
     #[test]
     fn a_new_topic_gets_one_pass_and_each_later_change_another() {
