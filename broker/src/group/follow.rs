@@ -16,24 +16,24 @@ impl Inner {
         }
     }
 
-    /// Takes over partitions that this broker leads now, gives up others, tells groups of other topics and configs, forgets offsets of
+    /// Takes over partitions that this broker leads now, gives up others, informs groups of other topics and configs, forgets offsets of
     /// deleted topics. Does not block on the disk.
     pub(super) fn follow(self: &Arc<Self>, image: &Arc<MetadataImage>) {
         let mut last = self.last_image.lock();
         if last.offset() >= image.offset() {
             return;
         }
-        let has_news = self.known.follow(image, &self.configs);
+        let changes = image.topics().changes_since(last.topics());
+        let must_inform = self.known.follow(image, &changes, &self.configs);
         if let Some(followed) = self.slots.follow(image) {
             for slot in followed.begun {
                 self.spawn(Arc::clone(self).load(slot));
             }
         }
-        if has_news {
+        if must_inform {
             // Before anybody else goes on: whoever has created a topic finds it known.
             self.on_every_slot(|inner, _, coordinator| inner.known.inform(coordinator));
         }
-        let changes = image.topics().changes_since(last.topics());
         let deleted: Vec<(Str, Uuid)> = changes
             .into_iter()
             .filter_map(|(old, _)| old.filter(|old| image.topic_by_id(&old.id).is_none()))

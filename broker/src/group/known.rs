@@ -52,13 +52,17 @@ impl Known {
         self.newest.read().configs.clone()
     }
 
-    /// Takes note of a newer image; whether coordinators must hear of it. Call it in the order of the images.
-    pub(super) fn follow(&self, image: &Arc<MetadataImage>, configs: &Configs) -> bool {
+    /// Takes note of the next image, with its changes since the one before. Returns whether coordinators must be informed.
+    pub(super) fn follow(
+        &self,
+        image: &Arc<MetadataImage>,
+        changes: &[TopicChange<'_>],
+        configs: &Configs,
+    ) -> bool {
         let before = self.newest.read().clone();
         let configs = settings_of(configs, image);
         let has_new_configs = configs != before.configs;
         let old = &before.topics;
-        let changes = image.topics().changes_since(old.image.topics());
         let has_new_topics = !changes.iter().all(is_same);
         if has_new_topics {
             let has_created = changes.iter().any(|(before, _)| before.is_none());
