@@ -10,12 +10,13 @@ use serde::{Deserialize, Serialize};
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct NetworkRules {
-    /// Who may connect to the listeners `scram` and `mtls`, beside the operator's workers. Default: everybody.
+    /// Who may connect to the listeners `scram` and `mtls`, beside the operator's workers. Default: everybody. On the way back from
+    /// `required`, peers that are named here also reach port 9092, where they may do everything without a login.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub clients_from: Vec<Peer>,
-    /// Who may connect to the admin port to read metrics, beside brokers and the operator. Default: everybody. All else on that port
-    /// needs a login.
+    /// Who may connect to the admin port to read metrics, beside brokers and the operator. Default: everybody while the mode is `required`,
+    /// when all else on that port needs a login. On the way back only peers that are named here are admitted, and they need no login.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub metrics_from: Vec<Peer>,

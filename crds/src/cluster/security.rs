@@ -36,7 +36,8 @@ pub struct Security {
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct AuthoritySpec {
-    /// A Secret with the authority's `tls.crt` and `tls.key`, such as one of cert-manager. When it changes, the cluster follows.
+    /// A Secret with the authority's `tls.crt` and `tls.key`, such as one of cert-manager. When it changes, the cluster follows. The
+    /// annotations that renew and replace an authority have no effect on this one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub secret_name: Option<String>,

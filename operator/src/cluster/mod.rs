@@ -19,6 +19,7 @@ mod identity;
 mod joining;
 mod limit;
 mod names;
+mod ownership;
 mod perform;
 mod plan;
 mod run_time;
@@ -39,7 +40,7 @@ use kube::ResourceExt as _;
 
 use self::dereference::Live;
 use self::plan::{Action, Answers, Step};
-use self::security::Certificates;
+use self::security::{Certificates, Protected};
 use self::validate::Wanted;
 use crate::api::{self, ApiFailure};
 use crate::causes::{self, Suspect};
@@ -88,12 +89,11 @@ async fn reconcile(seen: &Cluster, ctx: &Context) -> Result<Outcome<ClusterStatu
     let wanted = validate::validate(object, &live, &ctx.config.image, &random_id);
     let mut wanted = match wanted.and_then(|wanted| security::check_upgrade(wanted, &live)) {
         Ok(wanted) => wanted,
-        Err(verdict) => {
-            // Its pods may start anew all the same, and their brokers wait for this.
-            apply::copy_zones(ctx, &live).await;
-            return Ok(Outcome::Found { verdict, status: live.status, again: None });
-        }
+        Err(verdict) => return held_back(object, ctx, &live, verdict).await,
     };
+    if let Some(verdict) = ownership::of_common_services(ctx, (&wanted, &live)).await? {
+        return held_back(object, ctx, &live, verdict).await;
+    }
     if let Some(verdict) = claims::of_another_kind(ctx, &wanted, &live).await? {
         return Ok(Outcome::Found { verdict, status: live.status, again: Some(POLL) });
     }
@@ -105,12 +105,34 @@ async fn reconcile(seen: &Cluster, ctx: &Context) -> Result<Outcome<ClusterStatu
     let identity = run_time::write(ctx, &live, &wanted.run_time).await?;
     live.identity = identity.or(live.identity);
     let exposure = security::expose(ctx, &mut wanted, &live).await;
-    let certificates = security::keep_certificates(ctx, &wanted, &live).await?;
+    let certificates = security::keep_certificates(ctx, &Protected::of(&wanted), &live).await?;
     if let Some(verdict) = certificates.problem.clone().filter(|_| certificates.are_missing) {
         return Ok(Outcome::Found { verdict, status: live.status, again: Some(POLL) });
     }
     let remark = certificates.problem.clone().or(exposure);
     run_brokers(object, ctx, (&wanted, &live), &certificates, remark).await
+}
+
+/// The rest of a pass that cannot follow the spec. The brokers run on, for however long it takes a person to notice.
+async fn held_back(
+    object: &Cluster,
+    ctx: &Context,
+    live: &Live,
+    verdict: Verdict,
+) -> Result<Outcome<ClusterStatus>, ApiFailure> {
+    // Pods may start anew, and their brokers wait for this.
+    apply::copy_zones(ctx, live).await;
+    let (mut status, mut again) = (live.status.clone(), RESYNC);
+    if let Some(cluster) = Protected::as_it_runs(object, live) {
+        let certificates = security::keep_certificates(ctx, &cluster, live).await?;
+        if let Some(shown) = &mut status.security {
+            shown.authority = security::authority_status(&cluster.name, &certificates);
+        }
+        if certificates.is_busy {
+            again = POLL;
+        }
+    }
+    Ok(Outcome::Found { verdict, status, again: Some(again) })
 }
 
 /// The second half of a pass, when the certificates are there. `remark` is said in place of that the cluster is ready.
@@ -180,7 +202,7 @@ async fn verdict_without_step(
         Some(unready) => return unready,
         None => None,
     };
-    let notes = [version::advice(status), note, overridden];
+    let notes = [version::advice(status), note, overridden, wanted.security.ignored_request()];
     notes.into_iter().fold(verdict, |verdict, note| status::noting(note, verdict))
 }
 

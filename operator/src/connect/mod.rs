@@ -68,6 +68,7 @@ async fn carry_out(
     let (wanted, children) = match admit(object, live, ctx).await? {
         Ok(admitted) => admitted,
         Err(verdict) => {
+            live.login.require_logins(ctx, live.set.as_ref()).await?;
             network_policy::keep(ctx, object, live).await?;
             return Ok((verdict, object.status.clone().unwrap_or_default(), WAIT));
         }

@@ -36,18 +36,19 @@ async fn reconcile(
         return Ok(Outcome::Gone);
     }
     let live = dereference::dereference(object, ctx).await?;
-    let held_back = |verdict| {
+    let held_back = async |verdict| {
+        live.login.require_logins(ctx, live.set.as_ref()).await?;
         let status = object.status.clone().unwrap_or_default();
-        Ok(Outcome::Found { verdict, status, again: Some(WAIT) })
+        Ok::<_, ApiFailure>(Outcome::Found { verdict, status, again: Some(WAIT) })
     };
     let wanted = match validate::validate(object, &live, &ctx.config.image) {
         Ok(wanted) => wanted,
-        Err(verdict) => return held_back(verdict),
+        Err(verdict) => return held_back(verdict).await,
     };
     let children = build::build(&wanted);
     let step = Step { set: live.set.as_ref(), pods: &live.pods, next: &children.set };
     if let Err(verdict) = worker::apply(ctx, &live.login, step, rights::of(&wanted.config)).await? {
-        return held_back(verdict);
+        return held_back(verdict).await;
     }
     let applied = apply::apply(ctx, &children).await?;
     stuck_pods::delete(ctx, &wanted.namespace, &[&applied], &live.pods).await?;

@@ -48,22 +48,23 @@ async fn reconcile(
         return Ok(Outcome::Gone);
     }
     let live = dereference::dereference(object, ctx).await?;
-    let held_back = |verdict| {
+    let held_back = async |verdict| {
+        live.login.require_logins(ctx, live.set.as_ref()).await?;
         let before = object.status.clone().unwrap_or_default();
         let (verdict, status) = status::held_back(before, &live, verdict);
-        Ok(Outcome::Found { verdict, status, again: Some(WAIT) })
+        Ok::<_, ApiFailure>(Outcome::Found { verdict, status, again: Some(WAIT) })
     };
     let (wanted, notices) = match admit(object, ctx, &live).await? {
         Ok(admitted) => admitted,
-        Err(verdict) => return held_back(verdict),
+        Err(verdict) => return held_back(verdict).await,
     };
     if let Some(verdict) = rights::refusal(object, &live) {
-        return held_back(verdict);
+        return held_back(verdict).await;
     }
     let children = build::build(&wanted);
     let step = Step { set: live.set.as_ref(), pods: &live.pods, next: &children.set };
     if let Err(verdict) = worker::apply(ctx, &live.login, step, rights::of(object)).await? {
-        return held_back(verdict);
+        return held_back(verdict).await;
     }
     let (applied, refused) = apply::apply(ctx, &live, children).await?;
     for notice in notices {

@@ -11,7 +11,7 @@ use ring::digest::{SHA256, digest};
 use super::brokers::{Brokers, Trial};
 use super::dereference::Live;
 use super::held::{self, Held};
-use super::plan::{self, Account};
+use super::plan::{self, Account, Change};
 use super::validate::Wanted;
 use super::{files, rights, secret};
 use crate::api::{self, ApiFailure};
@@ -28,14 +28,16 @@ pub(super) async fn apply(
     live: &Live,
     ctx: &Context,
 ) -> Result<(Verdict, Option<Held>), ApiFailure> {
-    if let Some(verdict) = live.secret.as_ref().and_then(|found| secret::refusal(object, found)) {
-        return Ok((verdict, None));
-    }
+    let refusal = live.secret.as_ref().and_then(|found| secret::refusal(object, found));
     let now = Timestamp::from_second(Timestamp::now().as_second()).unwrap_or_default();
-    let (mut held, bootstrap, problem) = match contents(object, wanted, live, now) {
-        Ok(contents) => contents,
-        Err(verdict) => return Ok((verdict, None)),
-    };
+    let (mut held, bootstrap, problem) =
+        match refusal.map_or_else(|| contents(object, wanted, live, now), Err) {
+            Ok(contents) => contents,
+            Err(verdict) => {
+                keep_rights(object, wanted, ctx).await;
+                return Ok((verdict, None));
+            }
+        };
     let build = |held: &Held, before: Option<&Secret>| {
         secret::build(object, wanted, held, &bootstrap, before)
     };
@@ -44,7 +46,7 @@ pub(super) async fn apply(
     if let Some(before) = &live.secret {
         stored = Some(write(ctx, build(&held, Some(before)), Some(before)).await?);
     }
-    let verdict = match change_cluster(object, wanted, &held, ctx).await {
+    let verdict = match change_cluster(object, wanted, Some(&held), ctx).await {
         // A new Secret starts pods, so it comes after the brokers have its password.
         Err(verdict) if stored.is_none() => return Ok((verdict, None)),
         Ok(verdict) | Err(verdict) => verdict,
@@ -82,6 +84,20 @@ fn contents(
     Ok((held, bootstrap, problem))
 }
 
+/// A User that has had a Secret has clients that still log in, so its rights follow its spec also without one.
+async fn keep_rights(object: &User, wanted: &Wanted<'_>, ctx: &Context) {
+    let has_clients = object.status.as_ref().is_some_and(|status| status.binding.is_some());
+    if has_clients && let Err(verdict) = change_cluster(object, wanted, None, ctx).await {
+        let (namespace, name, why) = (object.namespace(), object.name_any(), verdict.message());
+        tracing::warn!(
+            namespace,
+            name,
+            why,
+            "a User without a Secret may have other rights than its spec"
+        );
+    }
+}
+
 async fn write(ctx: &Context, next: Secret, before: Option<&Secret>) -> Result<Secret, ApiFailure> {
     match before {
         Some(before) if *before == next => Ok(next),
@@ -90,29 +106,31 @@ async fn write(ctx: &Context, next: Secret, before: Option<&Secret>) -> Result<S
     }
 }
 
-/// `Ok` if the controller has everything by now, and `Ready` if every broker has it.
+/// `Ok` if the controller has everything by now, and `Ready` if every broker has it. Without `held`, passwords stay as they are.
 async fn change_cluster(
     object: &User,
     wanted: &Wanted<'_>,
-    held: &Held,
+    held: Option<&Held>,
     ctx: &Context,
 ) -> Result<Verdict, Verdict> {
+    let password = held.and_then(Held::password);
     let account = Account {
         acls: rights::of_spec(&object.spec, &wanted.principal)?,
         quotas: plan::quotas(object.spec.quotas.as_ref()),
-        password: wanted.hash.zip(held.password()),
+        password: wanted.hash.zip(password),
     };
     let trial = trial(wanted, &account)?;
     let brokers = Brokers::of(ctx, wanted.cluster, &wanted.principal).await.map_err(because)?;
     let seen = brokers.look(trial.as_ref()).await.map_err(because)?;
-    let changes = plan::plan(&account, &seen);
+    let mut changes = plan::plan(&account, &seen);
+    changes.retain(|change| held.is_some() || !matches!(change, Change::DeletePassword(..)));
     if !changes.is_empty() {
         // An operator that was frozen must not bring back a User that another one has deleted.
         let may_act = ctx.may_act(&object.namespace().unwrap_or_default()).await;
         let may_act = may_act.map_err(|failure| failure.verdict())?;
         may_act.map_err(|why| Verdict::working(Reason::Applying, why))?;
     }
-    let is_rotating = held.password().is_some_and(|password| password.next.is_some());
+    let is_rotating = password.is_some_and(|password| password.next.is_some());
     let salt = digest(&SHA256, object.uid().unwrap_or_default().as_bytes());
     for (index, change) in changes.iter().enumerate() {
         if is_rotating {

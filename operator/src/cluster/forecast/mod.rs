@@ -16,6 +16,7 @@ use kube::{Client, ResourceExt as _};
 use super::access;
 use super::dereference::dereference;
 use super::run_time::{self, Record};
+use super::security::check_upgrade;
 use super::validate::{Wanted, validate};
 use crate::api::ApiFailure;
 use crate::kafka::KafkaClients;
@@ -40,7 +41,8 @@ pub(crate) async fn foresee(
         return Ok(Vec::new());
     }
     let random_id = protocol::Uuid::from_random(fastrand::u128(..)).to_string();
-    let wanted = match validate(object, &live, default_image, &random_id) {
+    let wanted = validate(object, &live, default_image, &random_id);
+    let wanted = match wanted.and_then(|wanted| check_upgrade(wanted, &live)) {
         // Who goes changes the configuration of those that stay, in the end.
         Ok(wanted) => Wanted {
             config: wanted.config_later.clone(),

@@ -50,6 +50,9 @@ pub(crate) async fn advance(
         let worker = worker_on(ctx, wanted, port).await?;
         worker
             .map(|worker| say(&format!("waiting until {worker} does not use port {port} any more")))
+    } else if stage == Stage::at(SecurityMode::Required) {
+        // The policy that is there may still admit everybody to the admin port.
+        wanted.security.policy_problem.clone()
     } else {
         None
     };

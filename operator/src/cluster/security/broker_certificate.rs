@@ -5,11 +5,10 @@ use std::net::IpAddr;
 
 use k8s_openapi::jiff::Timestamp;
 
-use super::BROKER_NAME;
 use super::addresses::NODE_HOST;
+use super::{BROKER_NAME, Protected};
 use crate::cluster::dereference::Live;
 use crate::cluster::names;
-use crate::cluster::validate::Wanted;
 use crate::pki::authority::{Authority, Facts, IssueError, Issued, Subject};
 
 /// Most names that a certificate keeps beside those that it needs.
@@ -18,13 +17,17 @@ const MAX_FORMER_NAMES: usize = 64;
 /// The certificate from before if it may stay, or else a new one. Where only a name is added the former names stay: brokers advertise
 /// them until their turn comes, and pods come back to their nodes.
 pub(super) fn keep(
-    wanted: &Wanted,
+    cluster: &Protected,
     live: &Live,
     authority: &Authority,
     before: Option<Issued>,
     now: Timestamp,
 ) -> Result<Issued, IssueError> {
-    let mut needed = server_names(wanted, live);
+    let mut needed = server_names(cluster, live);
+    if cluster.is_held_back {
+        let facts = before.as_ref().and_then(|before| Facts::read(&before.certificate_pem));
+        needed.extend(facts.into_iter().flat_map(|facts| facts.server_names));
+    }
     if let Some(before) = before
         && let Some(Facts { server_names: had, .. }) = Facts::read(&before.certificate_pem)
         && authority.is_current(&before.certificate_pem, &subject(had.clone()), now)
@@ -42,12 +45,12 @@ fn subject(names: BTreeSet<String>) -> Subject {
     Subject { common_name: BROKER_NAME.to_owned(), server_names: names.into_iter().collect() }
 }
 
-fn server_names(wanted: &Wanted, live: &Live) -> BTreeSet<String> {
-    let (security, namespace) = (&wanted.security, &wanted.namespace);
+fn server_names(cluster: &Protected, live: &Live) -> BTreeSet<String> {
+    let (security, namespace) = (&cluster.security, &cluster.namespace);
     let mut all = vec!["localhost".to_owned(), "127.0.0.1".to_owned()];
-    let bootstrap = names::bootstrap_service(&wanted.name);
+    let bootstrap = names::bootstrap_service(&cluster.name);
     for ending in [".svc", ".svc.cluster.local"] {
-        all.push(format!("*.{}.{namespace}{ending}", names::headless(&wanted.name)));
+        all.push(format!("*.{}.{namespace}{ending}", names::headless(&cluster.name)));
         all.push(format!("{bootstrap}.{namespace}{ending}"));
     }
     all.extend([format!("{bootstrap}.{namespace}"), bootstrap]);

@@ -3,7 +3,6 @@
 
 use crds::Reason;
 use crds::cluster::resource::Cluster;
-use crds::cluster::security::SecurityMode;
 use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::ResourceExt as _;
@@ -11,10 +10,11 @@ use kube::api::{Api, ApiResource, DynamicObject, Patch, PatchParams};
 use serde_json::Value;
 
 use super::services::{self, LISTENER_TYPE};
-use super::{Addresses, Stage, policy, routes};
+use super::{Addresses, policy, routes};
 use crate::api::{self, ApiFailure};
 use crate::cluster::dereference::Live;
-use crate::cluster::names::{self, OWNER_KEY};
+use crate::cluster::names;
+use crate::cluster::ownership::{self, is_own};
 use crate::cluster::validate::Wanted;
 use crate::context::Context;
 use crate::drive::Reconciled as _;
@@ -28,7 +28,8 @@ pub(crate) async fn expose(ctx: &Context, wanted: &mut Wanted, live: &Live) -> O
     let mut services = Vec::new();
     let policy = keep_policy(ctx, wanted).await;
     let applied = keep_services(ctx, wanted, live, &mut services).await;
-    services.extend(live.services.iter().cloned());
+    services.extend(live.services.iter().filter(|service| is_own(wanted, *service)).cloned());
+    wanted.security.policy_problem = policy.clone().err();
     let (listeners, cluster) = (&wanted.security.listeners, (&*wanted.name, &*wanted.namespace));
     wanted.security.addresses = Addresses::find(listeners, cluster, &wanted.ids(), live, &services);
     let waiting = wanted.security.addresses.waiting();
@@ -36,29 +37,18 @@ pub(crate) async fn expose(ctx: &Context, wanted: &mut Wanted, live: &Live) -> O
     policy.and(applied).err().or(waiting)
 }
 
-/// Policies add up, so one that admits plain clients would open a cluster that its owner's policy keeps closed: it is created only once logins are
-/// required. It then stays until the cluster is open, because it may be all that admits the brokers to each other.
 async fn keep_policy(ctx: &Context, wanted: &Wanted) -> Result<(), Verdict> {
-    let (name, stage) = (names::common(&wanted.name), wanted.security.stage);
-    let is_required = stage == Stage::at(SecurityMode::Required);
+    let name = names::common(&wanted.name);
     let found = api::get::<NetworkPolicy>(&ctx.client, &wanted.namespace, &name).await;
-    let kept = match found.map_err(|failure| failure.verdict())? {
-        Some(found) if !found.labels().contains_key(OWNER_KEY) => {
-            let text = format!(
-                "a protected cluster needs a NetworkPolicy {name} of its own: give yours another name"
-            );
-            return if is_required {
-                Err(Verdict::stalled(Reason::Conflict, text))
-            } else {
-                Ok(())
-            };
-        }
-        Some(own) if stage == Stage::OPEN => api::delete(&ctx.client, &own).await,
-        None if !is_required => Ok(()),
-        _ => {
-            let policy = policy::policy(wanted, &ctx.config.own_namespace);
-            api::apply(&ctx.client, Cluster::MANAGER, &policy).await.map(drop)
-        }
+    let found = found.map_err(|failure| failure.verdict())?;
+    if found.as_ref().is_some_and(|found| !is_own(wanted, found)) {
+        let is_needed = wanted.security.stays_required();
+        return if is_needed { Err(ownership::conflict("NetworkPolicy", &name)) } else { Ok(()) };
+    }
+    let kept = match (policy::policy(wanted, found.is_some(), &ctx.config.own_namespace), found) {
+        (Some(policy), _) => api::apply(&ctx.client, Cluster::MANAGER, &policy).await.map(drop),
+        (None, Some(own)) => api::delete(&ctx.client, &own).await,
+        (None, None) => Ok(()),
     };
     kept.map_err(|failure| failure.verdict())
 }
@@ -74,11 +64,16 @@ async fn keep_services(
     let all: Vec<_> = exposed.iter().map(|(l, id)| services::service(wanted, l, *id)).collect();
     let key = |s: &Service| Some((s.name_any(), s.labels().get(LISTENER_TYPE)?.clone()));
     let is_stale = |old: &&Service| key(old).is_some() && !all.iter().any(|s| key(s) == key(old));
-    for old in live.services.iter().filter(is_stale) {
+    for old in live.services.iter().filter(is_stale).filter(|old| is_own(wanted, *old)) {
         api::delete(&ctx.client, old).await.map_err(|failure| failure.verdict())?;
     }
     let mut result = Ok(());
     for (service, place) in all.iter().zip(exposed) {
+        let conflict = ownership::of_service(ctx, (wanted, live), &service.name_any()).await;
+        if let Some(conflict) = conflict.map_err(|failure| failure.verdict())? {
+            result = result.and(Err(conflict));
+            continue;
+        }
         let outcome = match api::apply(&ctx.client, Cluster::MANAGER, service).await {
             Ok(service) => {
                 let versions = routes::route(wanted, place, &service);

@@ -9,12 +9,12 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 use transport::tls::Acceptor;
 
-use super::broker_certificate;
-use super::certificates::{Certificates, unusable};
+use super::authority::unusable;
+use super::certificates::Certificates;
+use super::{Protected, broker_certificate};
 use crate::api::{self, ApiFailure};
 use crate::cluster::dereference::Live;
 use crate::cluster::names::{self, OWNER_KEY};
-use crate::cluster::validate::Wanted;
 use crate::context::Context;
 use crate::drive::Reconciled as _;
 use crate::hash;
@@ -38,12 +38,12 @@ pub(super) fn listener_file(listener: &str) -> String {
     format!("listener-{listener}.pem")
 }
 
-pub(super) async fn read(ctx: &Context, wanted: &Wanted) -> Result<Option<Secret>, ApiFailure> {
-    api::get(&ctx.client, &wanted.namespace, &names::keystore(&wanted.name)).await
+pub(super) async fn read(ctx: &Context, cluster: &Protected) -> Result<Option<Secret>, ApiFailure> {
+    api::get(&ctx.client, &cluster.namespace, &names::keystore(&cluster.name)).await
 }
 
-pub(super) async fn delete(ctx: &Context, wanted: &Wanted) -> Result<(), ApiFailure> {
-    match read(ctx, wanted).await?.filter(|secret| secret.labels().contains_key(OWNER_KEY)) {
+pub(super) async fn delete(ctx: &Context, cluster: &Protected) -> Result<(), ApiFailure> {
+    match read(ctx, cluster).await?.filter(|secret| secret.labels().contains_key(OWNER_KEY)) {
         Some(secret) => api::delete(&ctx.client, &secret).await,
         None => Ok(()),
     }
@@ -70,13 +70,13 @@ fn pair_of(secret: &Secret) -> Option<Issued> {
 
 pub(super) async fn keep(
     ctx: &Context,
-    (wanted, live): (&Wanted, &Live),
+    (cluster, live): (&Protected, &Live),
     authority: &Authority,
     old: Option<&Secret>,
     kept: &mut Certificates,
 ) -> Result<(), ApiFailure> {
     let before = old.and_then(pair_of);
-    let own = match broker_certificate::keep(wanted, live, authority, before, Timestamp::now()) {
+    let own = match broker_certificate::keep(cluster, live, authority, before, Timestamp::now()) {
         Ok(own) => own,
         Err(error) => {
             (kept.problem, kept.are_missing) = (Some(unusable(&error)), old.is_none());
@@ -84,16 +84,16 @@ pub(super) async fn keep(
         }
     };
     kept.brokers_not_after = Facts::read(&own.certificate_pem).map(|facts| facts.not_after);
-    let mut files = listener_files(ctx, (wanted, live), old, &own, kept).await?;
+    let mut files = listener_files(ctx, (cluster, live), old, &own, kept).await?;
     files.extend([
         (TRUSTED_KEY.to_owned(), authority.trusted_pem().to_owned()),
         (KEYSTORE.to_owned(), in_one_file(&own)),
-        (COMMAND_CONFIG.to_owned(), command_config(wanted)),
+        (COMMAND_CONFIG.to_owned(), command_config(cluster)),
         (CERTIFICATE_KEY.to_owned(), own.certificate_pem),
         (PRIVATE_KEY.to_owned(), own.key_pem),
     ]);
     let hash = hash::of(files.values().filter_map(|text| text.rsplit("PRIVATE KEY").next()));
-    let secret = secret(wanted, files);
+    let secret = secret(cluster, files);
     if old.is_none_or(|old| old.data != secret.data) {
         // The pods are annotated in the next pass, when their kubelets have heard of it.
         kept.is_busy = true;
@@ -109,7 +109,7 @@ pub(super) async fn keep(
 /// read, the one before is used, or the brokers' own.
 async fn listener_files(
     ctx: &Context,
-    (wanted, live): (&Wanted, &Live),
+    (cluster, live): (&Protected, &Live),
     old: Option<&Secret>,
     own: &Issued,
     kept: &mut Certificates,
@@ -119,10 +119,10 @@ async fn listener_files(
     let used = args.filter_map(|arg| Some(arg.rsplit_once(&format!("={TLS_DIR}/"))?.1));
     let copy = |file: &str| Some((file.to_owned(), secret_text(old?, file)?.to_owned()));
     let mut files: Map = used.filter_map(copy).collect();
-    for listener in &wanted.security.listeners {
+    for listener in &cluster.security.listeners {
         let Some(name) = &listener.certificate_secret else { continue };
         let file = listener_file(&listener.name);
-        match pair(ctx, &wanted.namespace, name).await?.and_then(|pair| servable(name, pair)) {
+        match pair(ctx, &cluster.namespace, name).await?.and_then(|pair| servable(name, pair)) {
             Ok(pair) => drop(files.insert(file, in_one_file(&pair))),
             Err(why) => {
                 let text = format!("certificateSecret of listener {}: {why}", listener.name);
@@ -154,8 +154,8 @@ fn in_one_file(pair: &Issued) -> String {
     format!("{}\n{}", pair.key_pem.trim_end(), pair.certificate_pem)
 }
 
-fn command_config(wanted: &Wanted) -> String {
-    if !wanted.security.stage.is_tls() {
+fn command_config(cluster: &Protected) -> String {
+    if !cluster.security.stage.is_tls() {
         return "security.protocol=PLAINTEXT\n".to_owned();
     }
     format!(
@@ -164,10 +164,13 @@ fn command_config(wanted: &Wanted) -> String {
     )
 }
 
-fn secret(wanted: &Wanted, files: Map) -> Secret {
-    let (labels, name) = (names::labels(&wanted.name), names::keystore(&wanted.name));
-    let mut metadata = labels.meta(name, &wanted.namespace, wanted.owner.clone());
-    metadata.labels.get_or_insert_default().extend(holder_labels(&wanted.namespace, &wanted.name));
+fn secret(cluster: &Protected, files: Map) -> Secret {
+    let (labels, name) = (names::labels(&cluster.name), names::keystore(&cluster.name));
+    let mut metadata = labels.meta(name, &cluster.namespace, cluster.owner.clone());
+    metadata
+        .labels
+        .get_or_insert_default()
+        .extend(holder_labels(&cluster.namespace, &cluster.name));
     let data = files.into_iter().map(|(file, text)| (file, ByteString(text.into_bytes())));
     Secret { metadata, data: Some(data.collect()), ..Default::default() }
 }

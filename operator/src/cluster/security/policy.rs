@@ -1,10 +1,13 @@
 //! The NetworkPolicy of protected brokers. Pure.
 //!
+//! **While a broker may accept anonymous callers on a port, the policy admits to that port only brokers, the operator, its workers and
+//! peers that the owner has named.** Those ports are 9092 and 9644, in every mode but `required`. Policies add up, so a rule for everybody
+//! would open a cluster that its owner's policy keeps closed.
+//!
 //! Probes and `kubectl port-forward` come from the pod's own node, which no policy keeps out.
 
 use crds::cluster::listener::ListenerType;
 use crds::cluster::network::{Peer, Selector};
-use crds::cluster::security::SecurityMode;
 use k8s_openapi::api::networking::v1::{
     IPBlock, NetworkPolicy, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort,
     NetworkPolicySpec,
@@ -18,27 +21,37 @@ use crate::cluster::validate::Wanted;
 use crate::labels::{MANAGED_BY, Map};
 use crate::workload::{ADMIN_PORT, KAFKA_PORT};
 
-pub(super) fn policy(wanted: &Wanted, operator_namespace: &str) -> NetworkPolicy {
+/// The policy that the cluster is to have. It is created once logins are required. It then stays until the cluster is open, because it
+/// may be all that admits the brokers to each other.
+pub(super) fn policy(
+    wanted: &Wanted,
+    exists: bool,
+    operator_namespace: &str,
+) -> Option<NetworkPolicy> {
+    let is_kept = exists && wanted.security.stage != Stage::OPEN;
+    (is_kept || wanted.security.stays_required()).then(|| build(wanted, operator_namespace))
+}
+
+fn build(wanted: &Wanted, operator_namespace: &str) -> NetworkPolicy {
     let (security, labels) = (&wanted.security, names::labels(&wanted.name));
     let operator = NetworkPolicyPeer {
         namespace_selector: Some(label("kubernetes.io/metadata.name", operator_namespace)),
         ..pods(label("app.kubernetes.io/name", "vltava-operator"))
     };
     let workers = pods(label("app.kubernetes.io/managed-by", MANAGED_BY));
-    // Plain clients may do everything, so port 9092 never admits everybody.
-    let is_optional = security.stage != Stage::at(SecurityMode::Required);
-    let ports = |is_named: bool| match is_optional && is_named {
-        true => &[SCRAM_PORT, MTLS_PORT, KAFKA_PORT][..],
-        false => &[SCRAM_PORT, MTLS_PORT],
-    };
-    let clients = &security.network.clients_from;
+    let (clients, scrapers) = (&security.network.clients_from, &security.network.metrics_from);
     let mut rules = vec![
         rule(&[KAFKA_PORT, ADMIN_PORT], vec![pods(labels.label_selector()), operator.clone()]),
         // The operator tries the passwords of Users, and workers those of their callers.
-        rule(ports(true), vec![workers, operator]),
-        rule(ports(!clients.is_empty()), peers(clients)),
-        rule(&[ADMIN_PORT], peers(&security.network.metrics_from)),
+        rule(&[SCRAM_PORT, MTLS_PORT], vec![workers.clone(), operator]),
+        rule(&[SCRAM_PORT, MTLS_PORT], peers(clients)),
     ];
+    if security.stays_required() || !scrapers.is_empty() {
+        rules.push(rule(&[ADMIN_PORT], peers(scrapers)));
+    }
+    if !security.stays_required() {
+        rules.push(rule(&[KAFKA_PORT], [vec![workers], peers(clients)].concat()));
+    }
     let reached = security.listeners.iter().filter(|l| l.type_ != ListenerType::PortForward);
     rules.extend(reached.map(|listener| rule(&[listener.port], peers(&listener.from))));
     NetworkPolicy {
@@ -84,3 +97,6 @@ fn label(key: &str, value: &str) -> LabelSelector {
 fn matching(labels: Map) -> LabelSelector {
     LabelSelector { match_labels: Some(labels), match_expressions: None }
 }
+
+#[cfg(test)]
+mod tests;

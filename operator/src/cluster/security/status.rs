@@ -41,7 +41,8 @@ pub(crate) fn add_to_status(
         commands: Vec::new(),
     });
     let further = wanted.security.listeners.iter().filter_map(|l| listener(wanted, live, l));
-    let (listeners, authority) = (own.chain(further).collect(), authority(wanted, certificates));
+    let (listeners, authority) =
+        (own.chain(further).collect(), authority_status(&wanted.name, certificates));
     status.security = Some(SecurityStatus { mode, listeners, authority });
 }
 
@@ -89,11 +90,14 @@ fn listener(wanted: &Wanted, live: &Live, listener: &Listener) -> Option<Listene
     })
 }
 
-fn authority(wanted: &Wanted, certificates: &Certificates) -> Option<AuthorityStatus> {
+pub(crate) fn authority_status(
+    cluster: &str,
+    certificates: &Certificates,
+) -> Option<AuthorityStatus> {
     let authority = certificates.authority.as_ref()?;
     let facts = authority.signer().facts();
     let mut status = AuthorityStatus::default();
-    status.config_map = names::trusted(&wanted.name);
+    status.config_map = names::trusted(cluster);
     status.name.clone_from(&facts.common_name);
     status.not_after = facts.not_after.to_string();
     status.brokers_not_after =

@@ -24,11 +24,27 @@ pub(crate) fn validate(
     noted: &Noted,
     ids: &[i32],
 ) -> Result<Protection, Verdict> {
+    let asked = object.spec.security.as_ref().and_then(|spec| spec.mode);
+    let protection = unchecked(object, noted, modes(asked, live, noted));
+    match problem(&protection, object) {
+        Some(problem) => Err(Verdict::stalled(Reason::InvalidSpec, problem)),
+        None => Ok(with_addresses(protection, object, live, ids)),
+    }
+}
+
+/// For a spec that cannot be followed: the stage at which the brokers are, and those listeners with which nothing is wrong.
+pub(super) fn as_it_runs(object: &Cluster, live: &Live, noted: &Noted) -> Protection {
+    let stage = noted.security.unwrap_or_else(|| unnoted(live));
+    let mut protection = unchecked(object, noted, (stage.to, stage));
+    protection.listeners.retain(|one| listeners::problem(std::slice::from_ref(one)).is_none());
+    with_addresses(protection, object, live, &[])
+}
+
+fn unchecked(object: &Cluster, noted: &Noted, (goal, stage): (SecurityMode, Stage)) -> Protection {
     let spec = object.spec.security.clone().unwrap_or_default();
     let authority = spec.authority.unwrap_or_default();
-    let (goal, stage) = modes(spec.mode, live, noted);
     let overlap_s = authority.overlap_seconds.unwrap_or(DEFAULT_OVERLAP_S);
-    let mut protection = Protection {
+    Protection {
         goal,
         stage,
         is_concerned: noted.security.is_some() || goal.max(stage.most()) > SecurityMode::Disabled,
@@ -45,14 +61,20 @@ pub(crate) fn validate(
             overlap: SignedDuration::from_secs(overlap_s.into()),
         },
         network: spec.network_policy.unwrap_or_default(),
-    };
-    if let Some(problem) = problem(&protection, object) {
-        return Err(Verdict::stalled(Reason::InvalidSpec, problem));
+        policy_problem: None,
     }
+}
+
+fn with_addresses(
+    protection: Protection,
+    object: &Cluster,
+    live: &Live,
+    ids: &[i32],
+) -> Protection {
     let cluster = (object.name_any(), object.namespace().unwrap_or_default());
-    protection.addresses =
+    let addresses =
         Addresses::find(&protection.listeners, (&cluster.0, &cluster.1), ids, live, &live.services);
-    Ok(protection)
+    Protection { addresses, ..protection }
 }
 
 /// The goal and the stage.

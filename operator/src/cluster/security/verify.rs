@@ -8,12 +8,11 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 use kube::api::{Api, ListParams};
 
-use super::{pod, probe};
+use super::{Protected, pod, probe};
 use crate::api::ApiFailure;
 use crate::cluster::dereference::Live;
 use crate::cluster::existing::broker_id;
 use crate::cluster::names;
-use crate::cluster::validate::Wanted;
 use crate::context::Context;
 use crate::kafka::{client_properties, operator_subject};
 use crate::pki::authority::{
@@ -27,37 +26,37 @@ const PAGE: u32 = 200;
 
 pub(super) async fn progress(
     ctx: &Context,
-    (wanted, live): (&Wanted, &Live),
+    (cluster, live): (&Protected, &Live),
     authority: &Authority,
 ) -> Progress {
     // A Secret in a namespace that has no grant must not be able to hold a replacement up.
-    let all = std::iter::once(&wanted.namespace).chain(&wanted.security.user_namespaces);
+    let all = std::iter::once(&cluster.namespace).chain(&cluster.security.user_namespaces);
     let is_watched = |name: &&String| ctx.config.namespace.as_ref().is_none_or(|n| n == *name);
     let namespaces: Vec<&String> = all.filter(is_watched).collect();
     for namespace in namespaces {
-        match holder_behind(ctx, wanted, namespace, authority).await {
+        match holder_behind(ctx, cluster, namespace, authority).await {
             Ok(None) => {}
             Ok(Some(name)) => return Progress::Waiting(format!("Secret {namespace}/{name}")),
             Err(failure) => return Progress::Waiting(failure.describe()),
         }
     }
-    brokers(wanted, live, authority).await.map_or_else(Progress::Waiting, |()| Progress::Verified)
+    brokers(cluster, live, authority).await.map_or_else(Progress::Waiting, |()| Progress::Verified)
 }
 
 /// The first Secret of a namespace that is not as far as the phase asks.
 async fn holder_behind(
     ctx: &Context,
-    wanted: &Wanted,
+    cluster: &Protected,
     namespace: &str,
     authority: &Authority,
 ) -> Result<Option<String>, ApiFailure> {
     let secrets = Api::<Secret>::namespaced(ctx.client.clone(), namespace);
-    let labels = format!("{HOLDER_CLUSTER}={}", wanted.name);
+    let labels = format!("{HOLDER_CLUSTER}={}", cluster.name);
     let mut page = ListParams::default().labels(&labels).limit(PAGE);
     loop {
         let list = secrets.list(&page).await;
         let list = list.map_err(|e| ApiFailure::new(format!("list Secrets of {namespace}"), e))?;
-        let is_ours = |s: &&Secret| s.labels().get(HOLDER_NAMESPACE) == Some(&wanted.namespace);
+        let is_ours = |s: &&Secret| s.labels().get(HOLDER_NAMESPACE) == Some(&cluster.namespace);
         if let Some(secret) = list.items.iter().filter(is_ours).find(|s| is_behind(s, authority)) {
             return Ok(Some(secret.name_any()));
         }
@@ -78,7 +77,7 @@ fn is_behind(secret: &Secret, authority: &Authority) -> bool {
 }
 
 /// Whether every broker with TLS accepts a certificate of the new authority; and, once that signs, presents one.
-async fn brokers(wanted: &Wanted, live: &Live, authority: &Authority) -> Result<(), String> {
+async fn brokers(cluster: &Protected, live: &Live, authority: &Authority) -> Result<(), String> {
     let (new, trusted) = match authority.phase() {
         Phase::Trusting(next) => (next, authority.trusted_pem()),
         _ => (authority.signer(), authority.signer().certificate_pem()),
@@ -89,7 +88,7 @@ async fn brokers(wanted: &Wanted, live: &Live, authority: &Authority) -> Result<
     let protected = live.sets.iter().filter(|set| pod::mode_of_set(set) > SecurityMode::Disabled);
     let ids: Vec<i32> = protected.filter_map(broker_id).collect();
     let ask = |id: i32| async move {
-        let host = names::host(&wanted.name, id, &wanted.namespace);
+        let host = names::host(&cluster.name, id, &cluster.namespace);
         let answer = probe::api_keys((&host, KAFKA_PORT), security).await;
         answer.map(drop).map_err(|why| format!("broker {id}: {why}"))
     };

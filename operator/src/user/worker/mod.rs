@@ -3,6 +3,7 @@
 //! [`Found`] decides whether they log in, [`Login`] is what their pods get for it, and [`apply`] keeps the User.
 
 mod account;
+mod held_back;
 mod kind;
 mod pods;
 

@@ -64,14 +64,19 @@ impl Login {
         let volume = Volume { name: VOLUME.to_owned(), secret: Some(source), ..Default::default() };
         pod.volumes.push(volume);
         pod.mounts.push(mount(VOLUME, FOLDER, true));
-        let file = if self.is_optional { OPTIONAL_WORKER_FILE } else { WORKER_FILE };
-        pod.args.push(format!("{FLAG}={FOLDER}/{file}"));
+        pod.args.push(file_flag(self.is_optional));
         // For the commands that `kubectl exec` runs.
         pod.env.push(variable("VLTAVA_COMMAND_CONFIG", &format!("{FOLDER}/{WORKER_FILE}")));
         pod.env.push(variable("VLTAVA_BOOTSTRAP", &self.bootstrap));
         pod.extra_labels.insert(USER_LABEL.to_owned(), self.user.clone());
         pod.last_words = true;
     }
+}
+
+/// The argument by which a worker finds its login, and whether its REST API also takes plain requests.
+pub(super) fn file_flag(is_optional: bool) -> String {
+    let file = if is_optional { OPTIONAL_WORKER_FILE } else { WORKER_FILE };
+    format!("{FLAG}={FOLDER}/{file}")
 }
 
 fn flag<'a>(pod: &'a PodSpec, name: &str) -> Option<&'a str> {

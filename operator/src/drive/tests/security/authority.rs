@@ -3,8 +3,6 @@ use k8s_openapi::jiff::Timestamp;
 use super::*;
 use crate::pki::authority::{Signer, holder_labels};
 
-const KEYSTORE: &str = "demo-broker-tls";
-
 fn annotate(demo: &Demo, key: &str) {
     let mut cluster = demo.api.get(&path::<Cluster>("demo")).unwrap();
     cluster["metadata"]["annotations"] = json!({key: "1"});

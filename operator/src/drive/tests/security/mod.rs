@@ -1,8 +1,10 @@
 //! A cluster's security. It has one broker, which is restarted without being asked.
 
 mod authority;
+mod invalid_spec;
 mod listeners;
 mod modes;
+mod policy;
 mod taking_over;
 
 use k8s_openapi::api::core::v1::Secret;
@@ -12,6 +14,7 @@ use crate::context::Context;
 use crate::pki::authority::secret_text;
 
 const CORE: &str = "/api/v1/namespaces/shop";
+const KEYSTORE: &str = "demo-broker-tls";
 const POLICY: &str = "/apis/networking.k8s.io/v1/namespaces/shop/networkpolicies/demo-broker";
 
 struct Demo {

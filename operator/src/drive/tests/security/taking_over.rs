@@ -34,3 +34,26 @@ async fn a_persons_secret_is_not_overwritten() {
     assert!(message(&demo.run(2).await).contains("needs a Secret demo-broker-tls of its own"));
     assert_eq!(demo.secret("demo-broker-tls", "tls.crt"), "mine");
 }
+
+#[tokio::test]
+async fn a_persons_service_is_neither_overwritten_nor_deleted() {
+    let demo = Demo::new(json!({})).await;
+    let put = |name: &str, labels: Value| {
+        let service = json!({"metadata": {"name": name, "namespace": "shop", "labels": labels}});
+        demo.api.put(&format!("{CORE}/services/{name}"), service.clone());
+        Some(service)
+    };
+    let labels = json!({"vltava.dev/cluster": "demo", "vltava.dev/listener-type": "NodePort"});
+    let theirs = [put("demo-out-0", json!({})), put("demo-out-bootstrap", labels)];
+    let now = || ["services/demo-out-0", "services/demo-out-bootstrap"].map(|name| demo.core(name));
+    let listener = json!({"name": "out", "type": "nodePort", "port": 9100});
+    change(&demo.api, "/spec", json!({"listeners": [listener]}));
+    assert!(message(&demo.run(2).await).contains("needs a Service demo-out-0 of its own"));
+    change(&demo.api, "/spec", json!({}));
+    demo.run(2).await;
+    assert_eq!(now(), theirs);
+
+    let theirs = put("demo-kafka", json!({}));
+    assert_eq!(demo.pass().await["conditions"][0]["reason"], "Conflict");
+    assert_eq!(demo.core("services/demo-kafka"), theirs);
+}

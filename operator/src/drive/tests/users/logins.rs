@@ -104,3 +104,25 @@ async fn a_certificate_of_another_namespace_follows_the_authority_and_goes_with_
     rig.until(&path, has_no_finalizer).await;
     assert_eq!((sees(&secret, "a").await, stored()), (Some(false), None));
 }
+
+#[tokio::test]
+async fn a_right_is_revoked_also_when_somebody_else_has_taken_the_secret() {
+    let rig = Rig::start().await;
+    put_user(&rig.api, json!({"authentication": {"type": "scram-sha-512"}, "reads": ["a", "b"]}));
+    let secret = rig.edit(|_| {}).await;
+    rig.api.put(&format!("{SECRETS}/alice"), json!({"metadata": {"name": "alice"}}));
+    let path = path::<User>("alice");
+    let mut user = rig.api.get(&path).unwrap();
+    user["spec"]["reads"] = json!(["a"]);
+    rig.api.put(&path, user);
+    // The broker may apply the change a little after the controller has confirmed it.
+    let mut sees_b = Some(true);
+    for _ in 0..50 {
+        rig.until(&path, |user| condition(user, "Ready").1 == "Conflict").await;
+        sees_b = sees(&secret, "b").await;
+        if sees_b != Some(true) {
+            break;
+        }
+    }
+    assert_eq!([sees(&secret, "a").await, sees_b], [Some(true), Some(false)]);
+}

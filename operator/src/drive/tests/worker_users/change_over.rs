@@ -1,4 +1,4 @@
-//! Workers that could not do their work if they logged in stay as they are.
+//! Workers that could not do their work if they logged in stay as they are, but for the login of their REST API.
 
 use crds::streams_app::resource::StreamsApp;
 
@@ -43,4 +43,34 @@ async fn an_app_waits_for_the_topics_of_its_own_topology() {
     api.put(&path::<StreamsApp>("x"), object("StreamsApp", "x", spec));
     pass::<StreamsApp>(&api, &ctx, "x").await;
     assert!(topics(&api, "x-streams").contains(&"a".to_owned()));
+}
+
+/// Starts workers on an `optional` cluster, and makes an edit that is refused before the cluster becomes `required`.
+async fn requires_logins_when_held_back<K: Reconciled>(set: &str, mut spec: Value) {
+    let (api, ctx) = FakeApi::start().await;
+    put_cluster(&api, "optional");
+    spec["clusterRef"] = json!({"name": "main"});
+    api.put(&path::<K>("x"), object(K::KIND, "x", spec.clone()));
+    pass::<K>(&api, &ctx, "x").await;
+    make_ready(&api, set);
+    pass::<K>(&api, &ctx, "x").await;
+    let workers = || api.get(&format!("{SETS}/{set}")).unwrap()["spec"].to_string();
+    let before = workers();
+    assert!(before.contains("worker-optional"));
+
+    spec["pod"] = json!({"labels": {"vltava.dev/typo": "1"}});
+    api.put(&path::<K>("x"), object(K::KIND, "x", spec));
+    pass::<K>(&api, &ctx, "x").await;
+    assert_eq!(workers(), before);
+    put_cluster(&api, "required");
+    assert_eq!(condition(&pass::<K>(&api, &ctx, "x").await, "Stalled").1, "InvalidSpec");
+    assert_eq!(workers(), before.replace("worker-optional", "worker"));
+}
+
+#[tokio::test]
+async fn workers_with_an_invalid_spec_ask_for_logins_once_their_cluster_does() {
+    requires_logins_when_held_back::<Connect>("x-connect", json!({})).await;
+    requires_logins_when_held_back::<SchemaRegistry>("x-registry", json!({})).await;
+    let app = json!({"image": "own:1", "access": {"reads": ["a"]}});
+    requires_logins_when_held_back::<StreamsApp>("x-streams", app).await;
 }

@@ -1,0 +1,58 @@
+//! Whether an object that has the name of one of a cluster's belongs to that cluster.
+
+use crds::Reason;
+use k8s_openapi::api::core::v1::Service;
+use kube::api::{Api, ListParams};
+use kube::{Resource, ResourceExt as _};
+
+use super::dereference::Live;
+use super::names;
+use super::validate::Wanted;
+use crate::api::ApiFailure;
+use crate::context::Context;
+use crate::verdict::Verdict;
+
+/// The Cluster owns it, or it has all of the operator's labels: a restore and `kubectl delete --cascade=orphan` leave only those.
+pub(super) fn is_own(wanted: &Wanted, object: &impl Resource) -> bool {
+    let uid = wanted.owner.as_ref().map(|owner| &owner.uid);
+    let labels = names::labels(&wanted.name).all();
+    object.owner_references().iter().any(|owner| Some(&owner.uid) == uid)
+        || labels.iter().all(|(key, value)| object.labels().get(key) == Some(value))
+}
+
+/// What to say of somebody else's object.
+pub(super) fn conflict(kind: &str, name: &str) -> Verdict {
+    let text = format!("the cluster needs a {kind} {name} of its own: give yours another name");
+    Verdict::stalled(Reason::Conflict, text)
+}
+
+/// The conflict, if somebody else has a Service of this name.
+pub(super) async fn of_service(
+    ctx: &Context,
+    (wanted, live): (&Wanted, &Live),
+    name: &str,
+) -> Result<Option<Verdict>, ApiFailure> {
+    let is_foreign = match live.services.iter().find(|service| service.name_any() == name) {
+        Some(service) => !is_own(wanted, service),
+        None => {
+            // The operator may list Services, and not get one.
+            let services = Api::<Service>::namespaced(ctx.client.clone(), &wanted.namespace);
+            let named = ListParams::default().fields(&format!("metadata.name={name}")).limit(1);
+            let found = services.list(&named).await;
+            let found = found.map_err(|e| ApiFailure::new(format!("read Service {name}"), e))?;
+            found.items.iter().any(|service| !is_own(wanted, service))
+        }
+    };
+    Ok(is_foreign.then(|| conflict("Service", name)))
+}
+
+/// The same of the two Services that every cluster has.
+pub(super) async fn of_common_services(
+    ctx: &Context,
+    (wanted, live): (&Wanted, &Live),
+) -> Result<Option<Verdict>, ApiFailure> {
+    match of_service(ctx, (wanted, live), &names::headless(&wanted.name)).await? {
+        None => of_service(ctx, (wanted, live), &names::bootstrap_service(&wanted.name)).await,
+        found => Ok(found),
+    }
+}

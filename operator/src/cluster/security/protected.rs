@@ -1,0 +1,48 @@
+//! As much of a cluster as its certificates depend on. It is known also while the spec is invalid, so they never expire for that. Pure.
+
+use crds::cluster::resource::Cluster;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use kube::{Resource as _, ResourceExt as _};
+
+use super::{Protection, Stage, validate};
+use crate::cluster::dereference::Live;
+use crate::cluster::identity::Identity;
+use crate::cluster::validate::Wanted;
+use crate::pki::authority::Authority;
+
+/// A cluster whose certificates are kept.
+#[derive(Debug)]
+pub(crate) struct Protected {
+    pub(crate) name: String,
+    pub(super) namespace: String,
+    pub(super) owner: Option<OwnerReference>,
+    pub(super) security: Protection,
+    /// Whether the brokers follow an earlier spec, and so may advertise names that `security` lacks.
+    pub(super) is_held_back: bool,
+}
+
+impl Protected {
+    pub(crate) fn of(wanted: &Wanted) -> Self {
+        Self {
+            name: wanted.name.clone(),
+            namespace: wanted.namespace.clone(),
+            owner: wanted.owner.clone(),
+            security: wanted.security.clone(),
+            is_held_back: false,
+        }
+    }
+
+    /// A cluster whose spec cannot be followed; `None` if it has no certificates in use.
+    pub(crate) fn as_it_runs(object: &Cluster, live: &Live) -> Option<Self> {
+        live.authority.as_ref().and_then(Authority::of_secret)?;
+        let noted = live.identity.as_ref().and_then(Identity::read).unwrap_or_default().noted;
+        let security = validate::as_it_runs(object, live, &noted);
+        (security.stage != Stage::OPEN && !live.sets.is_empty()).then(|| Self {
+            name: object.name_any(),
+            namespace: object.namespace().unwrap_or_default(),
+            owner: object.controller_owner_ref(&()),
+            security,
+            is_held_back: true,
+        })
+    }
+}

@@ -1,0 +1,34 @@
+//! When the NetworkPolicy changes. Whom it admits is tested beside the code that builds it.
+
+use super::*;
+
+#[tokio::test]
+async fn the_way_back_begins_once_the_policy_is_closed() {
+    let demo = Demo::new(json!({})).await;
+    demo.run(2).await;
+    demo.api.refuse(&[POLICY.to_owned()]);
+    change(&demo.api, "/spec", json!({"security": {"mode": "optional"}}));
+    assert!(message(&demo.run(3).await).contains("NetworkPolicy demo-broker"));
+    assert!(demo.is_open(9644) && demo.stage() == "required");
+    demo.api.refuse(&[]);
+    demo.run(1).await;
+    assert_eq!(demo.stage(), "required,optional");
+    assert!(!demo.is_open(9092) && !demo.is_open(9644) && demo.is_open(9093));
+}
+
+#[tokio::test]
+async fn a_policy_that_was_orphaned_is_taken_up_and_that_of_somebody_else_stays() {
+    let demo = Demo::new(json!({})).await;
+    let mut policy = demo.api.get(POLICY).unwrap();
+    (policy["metadata"]["ownerReferences"], policy["spec"]["ingress"]) = (json!([]), json!([]));
+    demo.api.put(POLICY, policy.clone());
+    demo.run(1).await;
+    assert!(demo.is_open(9093));
+
+    policy["metadata"]["labels"] = json!({"vltava.dev/cluster": "demo"});
+    demo.api.put(POLICY, policy.clone());
+    assert!(message(&demo.run(2).await).contains("NetworkPolicy demo-broker of its own"));
+    change(&demo.api, "/spec", json!({"security": {"mode": "optional"}}));
+    demo.run(4).await;
+    assert_eq!((demo.stage(), demo.api.get(POLICY)), (json!("optional"), Some(policy)));
+}
