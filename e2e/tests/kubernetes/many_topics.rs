@@ -1,4 +1,5 @@
-//! Promise: 10,000 Topics become ready, and the operator stays within the chart's limit of memory. It prints what they cost.
+//! Promise: 10,000 Topics become ready, another operator can take them over, and both stay within the chart's limit of memory. It prints
+//! what they cost.
 
 use std::time::{Duration, Instant};
 
@@ -10,9 +11,18 @@ use serde_json::{Value, json};
 use crate::operator;
 
 const TOPICS: usize = 10_000;
-/// Topics that one kubectl applies, one after the other.
-const SHARE: usize = 500;
-const DEADLINE: Duration = Duration::from_secs(900);
+/// Topics that one kubectl creates, one after the other.
+const SHARE: usize = 250;
+/// So many run at once.
+const KUBECTLS: usize = 4;
+/// Between two looks, which take CPU from what is measured.
+const PAUSE: Duration = Duration::from_secs(2);
+/// The kubelet measures every ten seconds or so.
+const UNTIL_MEASURED: Duration = Duration::from_secs(15);
+/// Counted every ten seconds: to list the Topics again and again would slow the API server down.
+const READY: &str = r#"vltava_operator_objects{kind="Topic",state="ready"} "#;
+const COMPARED: &str = r#"vltava_operator_reconciles_total{kind="Topic",result="ready"} "#;
+const DEADLINE: Duration = Duration::from_secs(300);
 const CLUSTER: &str = "
 apiVersion: vltava.dev/v1alpha1
 kind: Cluster
@@ -27,64 +37,92 @@ fn ten_thousand_topics_become_ready() -> Result<()> {
     Namespace::run("many-topics", |namespace| {
         namespace.apply(CLUSTER)?;
         namespace.wait_until_ready()?;
-        let (operators, leader) = (operator::pods()?, operator::leader()?);
-        let before = wait::until("a first measurement", DEADLINE, || memory(&leader))?;
-        let begun = Instant::now();
-        apply(namespace)?;
-        let applied = begun.elapsed();
-        let mut peak = before;
-        wait::until("all Topics to be ready", DEADLINE, || {
-            peak = peak.max(memory(&leader)?);
-            let ready = ready_topics(&leader)?;
-            ensure!(ready >= TOPICS, "{ready} are");
-            Ok(())
-        })?;
-        let ready = begun.elapsed();
-        // The kubelet measures every ten seconds or so.
-        std::thread::sleep(Duration::from_secs(20));
-        peak = peak.max(memory(&leader)?);
-        eprintln!(
-            "{TOPICS} Topics: applied after {} s, ready after at most {} s; the operator had {} MiB before, and at most {} MiB",
-            applied.as_secs(),
-            ready.as_secs(),
-            before >> 20,
-            peak >> 20
-        );
-        ensure!(operator::pods()? == operators, "an operator was restarted");
-        let column = r#"jsonpath={.items[*].status.conditions[?(@.type=="Ready")].status}"#;
-        let states = namespace.kubectl(&["get", "topics.vltava.dev", "--output", column], "")?;
-        let ready = states.split(' ').filter(|state| state.trim() == "True").count();
-        ensure!(ready == TOPICS, "{ready} Topics say that they are ready");
-        Ok(())
+        create_all(namespace)?;
+        take_over()
     })
 }
 
-/// By `kubectl apply`, which gives each object its copy in an annotation.
-fn apply(namespace: &Namespace) -> Result<()> {
+fn create_all(namespace: &Namespace) -> Result<()> {
+    let (operators, leader) = (operator::pods()?, operator::leader()?);
+    let before = wait::until("a first measurement", DEADLINE, || memory(&leader))?;
+    let (begun, mut peak) = (Instant::now(), before);
+    for first in (0..TOPICS).step_by(SHARE * KUBECTLS) {
+        std::thread::scope(|scope| {
+            let shares = (first..).step_by(SHARE).take(KUBECTLS);
+            let running: Vec<_> =
+                shares.map(|first| scope.spawn(move || create(namespace, first))).collect();
+            running.into_iter().try_for_each(|share| share.join().ok().context("a panic")?)
+        })?;
+        peak = peak.max(memory(&leader)?);
+        let (created, seconds) = (first + SHARE * KUBECTLS, begun.elapsed().as_secs());
+        eprintln!("{created} Topics created after {seconds} s; at most {} MiB", peak >> 20);
+    }
+    let (later, last_peak) = until_all(&leader, READY)?;
+    eprintln!(
+        "all were ready at most {} s later; the operator had {} MiB before, and at most {} MiB",
+        later.as_secs(),
+        before >> 20,
+        peak.max(last_peak) >> 20
+    );
+    ensure!(operator::pods()? == operators, "an operator was restarted");
+    Ok(())
+}
+
+/// The leader goes, and the next one lists all Topics and compares each with its topic.
+fn take_over() -> Result<()> {
+    let old = operator::leader()?;
+    kubectl(["--namespace", operator::NAMESPACE, "delete", "pod", &old, "--wait=false"], "")?;
+    let leader = wait::until("another leader", DEADLINE, || {
+        let leader = operator::leader()?;
+        ensure!(!leader.is_empty() && leader != old, "the lease names {leader:?}");
+        Ok(leader)
+    })?;
+    let (took, peak) = until_all(&leader, COMPARED)?;
+    eprintln!(
+        "the next operator compared all in {} s, with at most {} MiB",
+        took.as_secs(),
+        peak >> 20
+    );
+    let ready = count(&leader, READY)?;
+    ensure!(ready >= TOPICS, "{ready} Topics are ready");
+    let pods = operator::pods()?;
+    ensure!(pods.iter().any(|pod| pod.name == leader && pod.restarts == 0), "it was restarted");
+    Ok(())
+}
+
+/// With `--save-config` each object has its copy in an annotation, as after `kubectl apply`, which takes three requests instead of one.
+fn create(namespace: &Namespace, first: usize) -> Result<()> {
     let topic = |number: usize| {
         let spec = json!({"clusterRef": {"name": "demo"}, "config": {"retention.ms": "86400000"}});
         let metadata = json!({"name": format!("topic-{number}")});
         json!({"apiVersion": "vltava.dev/v1alpha1", "kind": "Topic", "metadata": metadata, "spec": spec})
     };
-    let apply_share = |first: usize| {
-        let items: Vec<Value> = (first..first + SHARE).map(topic).collect();
-        let list = json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string();
-        namespace.kubectl(&["apply", "--validate=false", "--filename", "-"], &list).map(drop)
-    };
-    std::thread::scope(|scope| {
-        let shares = (0..TOPICS).step_by(SHARE);
-        let running: Vec<_> = shares.map(|first| scope.spawn(move || apply_share(first))).collect();
-        running.into_iter().try_for_each(|share| share.join().ok().context("a panic")?)
-    })
+    let items: Vec<Value> = (first..first + SHARE).map(topic).collect();
+    let list = json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string();
+    let command = ["create", "--save-config", "--validate=false", "--filename", "-"];
+    namespace.kubectl(&command, &list).map(drop)
 }
 
-/// As the operator counts them, every ten seconds: to list them again and again would slow the API server down.
-fn ready_topics(leader: &str) -> Result<usize> {
+/// Waits until a metric of an operator has counted all Topics. Gives how long that took, and the most memory that it had.
+fn until_all(leader: &str, metric: &str) -> Result<(Duration, u64)> {
+    let (begun, mut peak) = (Instant::now(), 0);
+    wait::until(metric, DEADLINE, || {
+        std::thread::sleep(PAUSE);
+        peak = memory(leader)?.max(peak);
+        let counted = count(leader, metric)?;
+        ensure!(counted >= TOPICS, "it is {counted}");
+        Ok(())
+    })?;
+    let took = begun.elapsed();
+    std::thread::sleep(UNTIL_MEASURED);
+    Ok((took, memory(leader)?.max(peak)))
+}
+
+fn count(leader: &str, metric: &str) -> Result<usize> {
     let path =
         format!("/api/v1/namespaces/{}/pods/{leader}:8080/proxy/metrics", operator::NAMESPACE);
     let metrics = kubectl(["get", "--raw", &path], "")?;
-    let name = r#"vltava_operator_objects{kind="Topic",state="ready"} "#;
-    Ok(metrics.lines().find_map(|line| line.strip_prefix(name)).context("no count")?.parse()?)
+    Ok(metrics.lines().find_map(|line| line.strip_prefix(metric)).context("no count")?.parse()?)
 }
 
 /// The working set of an operator in bytes, as its kubelet has last measured it.
