@@ -23,12 +23,19 @@ pub(crate) struct Tenure {
     identity: String,
     /// When the lease was last known to name this operator.
     seen: Mutex<Option<Instant>>,
+    /// Held by the pass that looks before it has to.
+    looking: tokio::sync::Mutex<()>,
 }
 
 impl Tenure {
     pub(crate) fn new(client: Client, config: &OperatorConfig) -> Self {
         let leases = config.leader_election.then(|| Api::namespaced(client, &config.own_namespace));
-        Self { leases, identity: config.identity.clone(), seen: Mutex::new(None) }
+        Self {
+            leases,
+            identity: config.identity.clone(),
+            seen: Mutex::new(None),
+            looking: tokio::sync::Mutex::default(),
+        }
     }
 
     /// Whether the lease names this operator, or did a moment ago.
@@ -37,10 +44,15 @@ impl Tenure {
     /// If nobody can say: then it may not act either.
     pub(crate) async fn holds(&self) -> Result<bool, ApiFailure> {
         let seen = *self.seen.lock().unwrap_or_else(PoisonError::into_inner);
-        if seen.is_some_and(|at| at.elapsed() < FRESH) {
-            return Ok(true);
+        match seen.map(|at| at.elapsed()).filter(|age| *age < FRESH) {
+            None => self.holds_now().await,
+            Some(age) if age < FRESH / 2 => Ok(true),
+            // One pass looks early and the others go on: else all that begin while a busy API server answers would ask.
+            Some(_) => match self.looking.try_lock() {
+                Ok(_looking) => self.holds_now().await,
+                Err(_) => Ok(true),
+            },
         }
-        self.holds_now().await
     }
 
     /// Whether the lease names this operator: asked before something is disturbed, as a pass may take long.
@@ -108,6 +120,18 @@ mod tests {
         hold("another");
         let ctx = crate::context::Context { tenure, ..ctx };
         assert!(ctx.may_act("shop").await.unwrap().is_err(), "another operator leads");
+    }
+
+    #[tokio::test]
+    async fn an_answer_that_is_getting_old_is_checked() {
+        let (_api, ctx) = FakeApi::start().await;
+        let config = OperatorConfig { leader_election: true, ..ctx.config.clone() };
+        let tenure = Tenure::new(ctx.client.clone(), &config);
+        *tenure.seen.lock().unwrap() = Instant::now().checked_sub(FRESH / 2);
+        assert!(!tenure.holds().await.unwrap(), "there is no lease");
+        let _another_pass = tenure.looking.try_lock().unwrap();
+        *tenure.seen.lock().unwrap() = Instant::now().checked_sub(FRESH);
+        assert!(!tenure.holds().await.unwrap(), "one that is too old counts for nobody");
     }
 
     #[tokio::test]
