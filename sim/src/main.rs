@@ -88,11 +88,12 @@ fn logs(arguments: &Arguments) -> Outcome {
 }
 
 fn run_quorum(arguments: &Arguments) -> Result<Outcome, String> {
-    let all = quorum::Bug::ALL.into_iter().map(|bug| (format!("{bug:?}"), bug));
-    let bug = arguments.bug_of(all.collect())?;
+    let raft = quorum::Bug::ALL.map(|bug| (format!("{bug:?}"), quorum::AnyBug::Raft(bug)));
+    let tables = quorum::TableBug::ALL.map(|bug| (format!("{bug:?}"), quorum::AnyBug::Tables(bug)));
+    let bug = arguments.bug_of(raft.into_iter().chain(tables).collect())?;
     let mut total = quorum::Report::default();
     for seed in arguments.range() {
-        match quorum::run(seed, bug, arguments.trace) {
+        match quorum::run_with(seed, bug, arguments.trace) {
             Ok(report) => total.add(&report),
             Err(violation) => return Ok(Err(violation)),
         }

@@ -62,3 +62,28 @@ impl MetadataImage {
         &self.tables.quotas
     }
 }
+
+/// Wrong images, for [`crate::node::Planted`].
+#[cfg(feature = "planted")]
+impl MetadataImage {
+    /// This image without the rows of a table.
+    pub(crate) fn without(&self, table: Table) -> Self {
+        let mut image = self.clone();
+        match table {
+            Table::Endpoints => image.tables.endpoints = Arc::default(),
+            Table::Acls => image.tables.acls = Arc::default(),
+            Table::Credentials => image.tables.credentials = Arc::default(),
+            Table::Tokens => image.tables.tokens = Arc::default(),
+            Table::Quotas => image.tables.quotas = Arc::default(),
+        }
+        image
+    }
+
+    /// This image, and the rows that only an older one has.
+    pub(crate) fn with_rows_of(&self, older: &Self) -> Self {
+        let mut records = Vec::new();
+        self.tables.to_records(&mut records);
+        let tables = older.with(&records).map_or_else(|_| self.tables.clone(), |of| of.tables);
+        Self { tables, ..self.clone() }
+    }
+}

@@ -62,6 +62,11 @@ impl Images {
         *self = Self::new(committed, Vec::new());
     }
 
+    #[cfg(feature = "planted")]
+    pub(super) fn replace_committed(&mut self, committed: MetadataImage) {
+        self.committed = Arc::new(committed);
+    }
+
     /// Everything before `offset` is committed. `newest`, when it is the image at just that offset, saves applying the
     /// frames again. Whether the committed image has changed.
     ///

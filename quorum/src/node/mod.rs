@@ -19,6 +19,8 @@ mod history;
 mod images;
 mod io;
 mod open;
+#[cfg(feature = "planted")]
+mod planted;
 mod proposal;
 mod state_file;
 mod status;
@@ -35,6 +37,8 @@ use thiserror::Error;
 pub use config::{Founding, Limits, NodeConfig};
 pub use io::{ChangeDone, ChangeVotersError, Input, Output, VoterChange};
 pub use open::OpenError;
+#[cfg(feature = "planted")]
+pub use planted::Planted;
 pub use proposal::{Done, Proposal, ProposeError};
 pub use state_file::FILE_NAME as STATE_FILE_NAME;
 pub use status::{QuorumStatus, ReplicaStatus};
@@ -125,6 +129,8 @@ pub struct QuorumNode {
     planted: Option<crate::raft::Planted>,
     #[cfg(feature = "planted")]
     controller_planted: Option<crate::controller::Planted>,
+    #[cfg(feature = "planted")]
+    tables_planted: Option<Planted>,
 }
 
 impl QuorumNode {
@@ -443,9 +449,13 @@ impl QuorumNode {
     }
 
     fn commit(&mut self, offset: u64) -> Result<(), NodeError> {
+        #[cfg(feature = "planted")]
+        let before = Arc::clone(self.images.committed());
         let newest = self.active.controller.as_ref().map(Controller::image);
         let committed = self.images.commit(offset, newest);
         self.published |= committed.map_err(|(at, e)| self.log.cannot_apply(at, e))?;
+        #[cfg(feature = "planted")]
+        self.undo_removals(&before);
         self.done.append(&mut self.active.done_up_to(offset));
         Ok(())
     }
@@ -458,6 +468,8 @@ impl QuorumNode {
     ) -> Result<(), NodeError> {
         match self.log.install(id, bytes) {
             Ok((image, voters)) => {
+                #[cfg(feature = "planted")]
+                let image = self.as_installed(image);
                 self.images.reset(image);
                 self.published = true;
                 self.raft.installed(now_ms, Some((id, voters)));
@@ -505,6 +517,8 @@ impl QuorumNode {
 
     fn compact(&mut self) -> Result<(), NodeError> {
         let image = self.images.committed();
+        #[cfg(feature = "planted")]
+        let image = &self.for_snapshot(image);
         let voters = self.raft.voters().before(image.offset());
         if self.log.compact_committed(image, voters, self.keep_bytes)? {
             self.raft.compacted(self.log.start_offset(), self.log.snapshot());

@@ -155,6 +155,8 @@ impl QuorumNode {
             planted: None,
             #[cfg(feature = "planted")]
             controller_planted: None,
+            #[cfg(feature = "planted")]
+            tables_planted: None,
         })
     }
 }

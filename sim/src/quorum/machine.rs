@@ -10,7 +10,7 @@ use quorum::raft::{Timing, Voter};
 use storage::Disk;
 
 use super::moves::Search;
-use super::{Bug, world::Plan};
+use super::{AnyBug, world::Plan};
 use crate::clock::MachineClock;
 use crate::disk::{SimDisk, data_dir};
 use crate::seams::AnyConfig;
@@ -92,7 +92,12 @@ impl Machine {
         self.time.jump(ms);
     }
 
-    pub(super) fn start(&mut self, now: u64, plan: &Plan, bug: Option<Bug>) -> Result<(), String> {
+    pub(super) fn start(
+        &mut self,
+        now: u64,
+        plan: &Plan,
+        bug: Option<AnyBug>,
+    ) -> Result<(), String> {
         self.life += 1;
         self.published = 0;
         let config = NodeConfig {
@@ -122,8 +127,10 @@ impl Machine {
         if self.founding == Founding::Forbidden {
             node.add_contacts(0..plan.voters as i32);
         }
-        if let Some(bug) = bug {
-            node.plant(bug);
+        match bug {
+            Some(AnyBug::Raft(bug)) => node.plant(bug),
+            Some(AnyBug::Tables(bug)) => node.plant_in_tables(bug),
+            None => {}
         }
         self.published = node.image().offset();
         self.node = Some(node);

@@ -8,6 +8,8 @@
 //! | [`faults`] | what goes wrong when |
 //! | [`moves`] | machines that come back at other addresses, and how they are found |
 //! | [`client`] | proposals, changes of the voters |
+//! | [`rows`] | ACLs, SCRAM credentials, delegation tokens and quotas that clients put and remove |
+//! | [`row_check`] | every node has these rows as they were acknowledged |
 //! | [`check`] | [`Checker`]: what must never happen |
 //!
 //! A run has a time of faults, then everything is healed, and the quorum must get on within a bound.
@@ -18,8 +20,11 @@ pub(crate) mod client;
 mod faults;
 pub(crate) mod machine;
 mod moves;
+mod row_check;
+mod rows;
 mod world;
 
+pub use quorum::node::Planted as TableBug;
 pub use quorum::raft::Planted as Bug;
 
 use crate::Violation;
@@ -29,6 +34,16 @@ use world::World;
 pub const FAULTS_MS: u64 = 12_000;
 /// How long the quorum has to get on after that.
 pub const HEAL_MS: u64 = 15_000;
+
+/// A mistake on purpose.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum AnyBug {
+    /// In the replication of the log.
+    Raft(Bug),
+    /// In how a node keeps the rows of tables.
+    Tables(TableBug),
+}
 
 /// What a run did.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -70,6 +85,14 @@ impl Report {
 /// # Errors
 /// The first broken promise; its step is the simulation's time in milliseconds.
 pub fn run(seed: u64, bug: Option<Bug>, trace: bool) -> Result<Report, Violation> {
+    run_with(seed, bug.map(AnyBug::Raft), trace)
+}
+
+/// As [`run`], with a bug of any kind.
+///
+/// # Errors
+/// As [`run`].
+pub fn run_with(seed: u64, bug: Option<AnyBug>, trace: bool) -> Result<Report, Violation> {
     let mut world = World::new(seed, bug, trace);
     let result = world.run();
     result.map_err(|what| Violation { seed, step: world.now() as u32, what })

@@ -11,7 +11,8 @@ use super::check::Checker;
 use super::client::Answers;
 use super::faults::{Admin, Fault};
 use super::machine::Machine;
-use super::{Bug, FAULTS_MS, HEAL_MS, Report};
+use super::row_check::RowChecker;
+use super::{AnyBug, FAULTS_MS, HEAL_MS, Report};
 use crate::network::{Network, Weather};
 use crate::seams::Seeded;
 
@@ -64,7 +65,8 @@ pub(super) struct World {
     pub(super) answers: Answers,
     pub(super) checker: Checker,
     pub(super) report: Report,
-    bug: Option<Bug>,
+    rows: RowChecker,
+    bug: Option<AnyBug>,
     trace: bool,
     next_note: u64,
     pub(super) healed: bool,
@@ -75,7 +77,7 @@ pub(super) struct World {
 }
 
 impl World {
-    pub(super) fn new(seed: u64, bug: Option<Bug>, trace: bool) -> Self {
+    pub(super) fn new(seed: u64, bug: Option<AnyBug>, trace: bool) -> Self {
         let mut random = fastrand::Rng::with_seed(seed);
         let voters = if random.bool() { 3 } else { 5 };
         let observers = random.usize(1..3);
@@ -113,6 +115,7 @@ impl World {
             answers: Answers::default(),
             checker: Checker::default(),
             report: Report::default(),
+            rows: RowChecker::new(seed),
             bug,
             trace,
             next_note: 0,
@@ -297,6 +300,7 @@ impl World {
                     let of = &mut self.machines[machine];
                     let before = std::mem::replace(&mut of.published, image.offset());
                     self.say(|| format!("{machine} committed {}", image.offset()));
+                    self.rows.check(&image).map_err(|e| format!("machine {machine}: {e}"))?;
                     if let Some(node) = &self.machines[machine].node {
                         self.checker
                             .metadata
@@ -373,7 +377,11 @@ impl World {
             self.next_note += 1;
             self.answers.note(self.next_note)
         });
-        let inputs = inputs.collect();
+        let mut inputs: Vec<Input> = inputs.collect();
+        // The search for a bug of Raft takes hundreds of seeds, and is quicker without rows.
+        if !matches!(self.bug, Some(AnyBug::Raft(_))) {
+            inputs.extend(self.rows.next_change());
+        }
         self.hand_in(to, inputs)?;
         let delay = self.random.u64(10..120);
         self.at(delay, Event::Propose);
@@ -446,6 +454,10 @@ impl World {
     }
 
     fn finish(&mut self) -> Result<Report, String> {
+        for machine in &self.machines {
+            let Some(node) = &machine.node else { continue };
+            self.rows.check(node.image()).map_err(|e| format!("machine {}: {e}", machine.id))?;
+        }
         self.report.leaders = self.checker.metadata.leaders.len() as u32;
         self.report.simulated_ms = self.now;
         Ok(self.report)

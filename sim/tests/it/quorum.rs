@@ -1,11 +1,13 @@
 //! Whole quorums from fixed seeds. More: `cargo run --release -p sim -- quorum --seeds N`.
 #![allow(clippy::print_stdout)] // how many seeds a bug takes is worth knowing
 
-use sim::quorum::{Bug, Report, run};
+use sim::quorum::{AnyBug, Bug, Report, TableBug, run, run_with};
 
 const SEEDS: u64 = 150;
 /// A planted bug must be found within so many seeds.
 const BUG_SEEDS: u64 = 1000;
+/// The same for a bug in the rows of tables.
+const TABLE_BUG_SEEDS: u64 = 60;
 
 #[test]
 fn a_quorum_keeps_its_promises() {
@@ -34,6 +36,24 @@ fn every_planted_bug_is_found() {
             scope.spawn(move || find(bug));
         }
     });
+}
+
+/// Nodes whose images differ are found by another check. This one must find them by what clients were answered.
+#[test]
+fn a_row_that_is_lost_or_comes_back_is_found() {
+    for bug in TableBug::ALL {
+        let words = match bug {
+            TableBug::SnapshotLacksAcls => "lacks the ACL",
+            TableBug::SnapshotLacksCredentials => "lacks the SCRAM credential",
+            TableBug::SnapshotLacksTokens => "lacks the delegation token",
+            TableBug::SnapshotLacksQuotas => "lacks the quota",
+            _ => "whose removal was acknowledged",
+        };
+        let fails = |seed| run_with(seed, Some(AnyBug::Tables(bug)), false).err();
+        let found = (0..TABLE_BUG_SEEDS).filter_map(fails).find(|of| of.what.contains(words));
+        let found = found.unwrap_or_else(|| panic!("{bug:?} was not found"));
+        println!("{bug:?} after {} seeds: {}", found.seed + 1, found.what);
+    }
 }
 
 #[test]
