@@ -26,6 +26,8 @@ pub(crate) struct Broker {
     child: Option<Child>,
     log: PathBuf,
     clock: Option<Clock>,
+    /// Whether it starts with an authorizer and a listener for logins.
+    pub(crate) logins: bool,
 }
 
 /// A wall clock of the broker's own.
@@ -44,6 +46,7 @@ impl Broker {
             child: None,
             log: folder.join(format!("broker-{id}.log")),
             clock: None,
+            logins: false,
         })
     }
 
@@ -71,7 +74,7 @@ impl Broker {
 
     pub(crate) fn start(&mut self, brokers: usize, network: &Network) -> Result<()> {
         ensure!(self.child.is_none(), "broker {} runs already", self.id);
-        let broker = self.subject.broker(self.id, brokers, &self.disk.data())?;
+        let broker = self.subject.broker(self.id, brokers, &self.disk.data(), self.logins)?;
         let mut command = network.in_broker(self.id);
         command.arg("env");
         if let Some(clock) = &self.clock {

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use crate::network::{ADMIN_PORT, KAFKA_PORT, broker_address};
+use crate::network::{ADMIN_PORT, KAFKA_PORT, LOGIN_PORT, broker_address};
 
 /// Any valid cluster id serves.
 const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
@@ -17,6 +17,15 @@ pub(crate) const SETTINGS: &[&str] = &[
     "offsets.topic.num.partitions=4",
     "transaction.state.log.num.partitions=4",
     "log.cleaner.backoff.ms=500",
+];
+
+/// Of a cluster with logins. The nodes and the load do not log in, and may do everything.
+const LOGIN_SETTINGS: &[&str] = &[
+    "sasl.enabled.mechanisms=SCRAM-SHA-256",
+    "listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
+    "connection.failed.authentication.delay.ms=0",
+    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users=User:ANONYMOUS",
 ];
 
 /// Topics have this many replicas with so many brokers.
@@ -48,17 +57,24 @@ impl Subject {
         }
     }
 
-    /// The command of broker number `id` of `brokers`, with its data in `data`.
-    pub(crate) fn broker(&self, id: usize, brokers: usize, data: &Path) -> Result<Command> {
+    /// The command of broker number `id` of `brokers`, with its data in `data`. With `logins` it has an authorizer, and a second
+    /// listener with SCRAM.
+    pub(crate) fn broker(
+        &self,
+        id: usize,
+        brokers: usize,
+        data: &Path,
+        logins: bool,
+    ) -> Result<Command> {
         match self {
-            Self::Vltava(binary) => Ok(vltava(binary, id, brokers, data)),
-            Self::Kafka(class_path) => kafka(class_path, id, brokers, data),
+            Self::Vltava(binary) => Ok(vltava(binary, id, brokers, data, logins)),
+            Self::Kafka(class_path) => kafka(class_path, id, brokers, data, logins),
         }
     }
 }
 
 /// `vltava broker` number `id` of `brokers`, with its data in `data`.
-fn vltava(binary: &Path, id: usize, brokers: usize, data: &Path) -> Command {
+fn vltava(binary: &Path, id: usize, brokers: usize, data: &Path, logins: bool) -> Command {
     let address = broker_address(id);
     let mut command = Command::new(binary);
     command.args(["broker", "--node-id", &id.to_string(), "--cluster-id", CLUSTER_ID]);
@@ -66,16 +82,33 @@ fn vltava(binary: &Path, id: usize, brokers: usize, data: &Path) -> Command {
     command.args(["--listen", &format!("{address}:{KAFKA_PORT}")]);
     command.args(["--advertise", &format!("{address}:{KAFKA_PORT}")]);
     command.args(["--admin-listen", &format!("{address}:{ADMIN_PORT}")]);
-    for setting in settings(brokers) {
+    let mut settings = settings(brokers);
+    if logins {
+        settings.push(format!("listeners={}", listeners(&address, logins)));
+        settings.extend(LOGIN_SETTINGS.iter().map(|setting| (*setting).to_owned()));
+    }
+    for setting in settings {
         command.args(["--set", &setting]);
     }
     command
 }
 
+/// The listeners for clients.
+fn listeners(address: &str, logins: bool) -> String {
+    let plain = format!("PLAINTEXT://{address}:{KAFKA_PORT}");
+    if logins { format!("{plain},SASL_PLAINTEXT://{address}:{LOGIN_PORT}") } else { plain }
+}
+
 /// Kafka wants a port of its own for its controllers.
 const CONTROLLER_PORT: u16 = 9093;
 
-fn kafka(class_path: &str, id: usize, brokers: usize, data: &Path) -> Result<Command> {
+fn kafka(
+    class_path: &str,
+    id: usize,
+    brokers: usize,
+    data: &Path,
+    logins: bool,
+) -> Result<Command> {
     let address = broker_address(id);
     let mut settings: Vec<String> = settings(brokers)
         .into_iter()
@@ -88,11 +121,17 @@ fn kafka(class_path: &str, id: usize, brokers: usize, data: &Path) -> Result<Com
         format!("node.id={id}"),
         format!("controller.quorum.voters={}", voters.join(",")),
         format!(
-            "listeners=PLAINTEXT://{address}:{KAFKA_PORT},CONTROLLER://{address}:{CONTROLLER_PORT}"
+            "listeners={},CONTROLLER://{address}:{CONTROLLER_PORT}",
+            listeners(&address, logins)
         ),
         "controller.listener.names=CONTROLLER".into(),
         format!("log.dirs={}", data.display()),
     ]);
+    if logins {
+        settings.extend(LOGIN_SETTINGS.iter().map(|setting| (*setting).to_owned()));
+        let protocols = "PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT";
+        settings.push(format!("listener.security.protocol.map={protocols}"));
+    }
     let file = data.with_extension("properties");
     std::fs::write(&file, settings.join("\n"))?;
     // A fresh disk is formatted; `exec` keeps the process id.

@@ -10,6 +10,8 @@ use anyhow::{Context, Result, ensure};
 use crate::tool;
 
 pub(crate) const KAFKA_PORT: u16 = 9092;
+/// Of the listener at which users log in, where a cluster has one.
+pub(crate) const LOGIN_PORT: u16 = 9094;
 pub(crate) const ADMIN_PORT: u16 = 9644;
 const WIRE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/drivers/wire.py");
 

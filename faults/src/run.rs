@@ -56,8 +56,9 @@ impl Run {
         let older = if scenario.upgrades { setup.older.clone() } else { None };
         let first = older.as_ref().unwrap_or(&setup.subject);
         let mut cluster = Cluster::new(first, setup.brokers, scenario.disk, folder)?;
-        if scenario.own_clock {
-            for broker in &mut cluster.brokers {
+        for broker in &mut cluster.brokers {
+            broker.logins = scenario.logins;
+            if scenario.own_clock {
                 broker.with_clock(folder)?;
             }
         }
@@ -99,6 +100,19 @@ impl Run {
     /// Begins the transactions of a load that has had none so far.
     pub(crate) fn start_transactions(&mut self) -> Result<()> {
         self.load.start_transactions(&self.cluster, Care::Full)
+    }
+
+    /// Starts a client that grants and revokes rights.
+    pub(crate) fn start_rights(&mut self) -> Result<()> {
+        self.load.start_rights(&self.cluster)
+    }
+
+    /// Ends that client, which then compares what each broker has with what was acknowledged.
+    pub(crate) fn check_rights(&mut self) {
+        match self.load.check_rights() {
+            Ok(summary) => self.note(summary),
+            Err(error) => self.problem(format!("{error:#}")),
+        }
     }
 
     /// Reads all that was written to the compacted topic so far.

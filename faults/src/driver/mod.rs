@@ -3,6 +3,8 @@
 mod copier;
 mod overwriter;
 mod readers;
+mod rights;
+mod rights_check;
 
 use std::fmt::{Display, Write};
 use std::io::Read;
@@ -33,6 +35,8 @@ pub(crate) enum Part {
     FollowUncommitted,
     /// Reads all that copiers have committed once, and the offsets of their group
     Read,
+    /// Grants and revokes rights until standard input ends, then checks what each broker has
+    Grant,
 }
 
 impl Part {
@@ -58,6 +62,7 @@ pub(crate) fn run(part: Part, name: &str, bootstrap: &str) -> Result<()> {
             Part::Overwrite => overwriter::run(&client, name, end_of_input()).await,
             Part::Follow => readers::follow(&client, true, end_of_input()).await,
             Part::FollowUncommitted => readers::follow(&client, false, end_of_input()).await,
+            Part::Grant => rights::run(&client, end_of_input()).await,
             Part::Read => readers::read(&client).await,
         }
     })

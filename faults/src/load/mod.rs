@@ -2,6 +2,7 @@
 
 mod drivers;
 mod process;
+mod rights;
 mod settings;
 
 use std::path::{Path, PathBuf};
@@ -39,6 +40,8 @@ pub(crate) struct Load {
     copiers: Vec<Process>,
     overwriters: Vec<Process>,
     followers: Vec<Process>,
+    /// Who grants and revokes rights.
+    administrator: Option<Process>,
 }
 
 impl Load {
@@ -57,6 +60,7 @@ impl Load {
             copiers: Vec::new(),
             overwriters: Vec::new(),
             followers: Vec::new(),
+            administrator: None,
         };
         let (count, rate, all) =
             (PARTITIONS.to_string(), PER_SECOND.to_string(), cluster.bootstrap());
@@ -96,6 +100,7 @@ impl Load {
 
     fn processes(&mut self) -> impl Iterator<Item = &mut Process> {
         let of_load = self.producers.iter_mut().chain(&mut self.consumers);
+        let of_load = of_load.chain(&mut self.administrator);
         of_load.chain(&mut self.copiers).chain(&mut self.overwriters).chain(&mut self.followers)
     }
 

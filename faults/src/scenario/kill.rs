@@ -51,6 +51,15 @@ pub(super) const ALL: &[Scenario] = &[
     )
     .of_brokers(3),
     Scenario::new(
+        "kill-granting",
+        granting,
+        "While a client creates and deletes ACLs and SCRAM credentials, the active controller is killed, then another broker, \
+         then all, then the controller again. Afterwards every broker describes exactly what was acknowledged, accepts each \
+         user's last password, and refuses the one that was replaced or removed.",
+    )
+    .of_brokers(3)
+    .with_logins(),
+    Scenario::new(
         "successive-leaders",
         successive,
         "Four leaders of the same partition are killed one after the other, each as soon as all replicas are in sync \
@@ -106,6 +115,22 @@ fn controller(run: &mut Run) -> Result<()> {
         let controller = run.cluster.controller()?;
         kill_for(run, &[controller], 5)?;
     }
+    Ok(())
+}
+
+fn granting(run: &mut Run) -> Result<()> {
+    run.start_rights()?;
+    run.load_for(3)?;
+    let controller = run.cluster.controller()?;
+    kill_for(run, &[controller], 5)?;
+    let controller = run.cluster.controller()?;
+    kill_for(run, &[(controller + 1) % run.cluster.size()], 3)?;
+    everyone(run)?;
+    run.cluster.wait_until_whole()?;
+    let controller = run.cluster.controller()?;
+    kill_for(run, &[controller], 5)?;
+    run.cluster.wait_until_whole()?;
+    run.check_rights();
     Ok(())
 }
 

@@ -29,6 +29,8 @@ pub(crate) struct Scenario {
     pub(crate) disk: Kind,
     /// Whether brokers have a wall clock of their own.
     pub(crate) own_clock: bool,
+    /// Whether brokers have an authorizer and a listener for logins.
+    pub(crate) logins: bool,
     /// Whether the cluster begins with an earlier release.
     pub(crate) upgrades: bool,
     pub(crate) care: Care,
@@ -50,6 +52,7 @@ impl Scenario {
             least_brokers: 1,
             disk: Kind::Folder,
             own_clock: false,
+            logins: false,
             upgrades: false,
             care: Care::Full,
             short: false,
@@ -65,6 +68,10 @@ impl Scenario {
 
     const fn on(self, disk: Kind) -> Self {
         Self { disk, ..self }
+    }
+
+    const fn with_logins(self) -> Self {
+        Self { logins: true, ..self }
     }
 
     const fn in_short_set(self) -> Self {
