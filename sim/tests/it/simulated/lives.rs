@@ -1,6 +1,6 @@
 //! Lives of a process on a log directory, each ended badly: at any call, or by a kill, or by the power.
 
-use crate::workload::Workload;
+use super::workload::Workload;
 
 const SEEDS: u64 = 120;
 const LIVES: usize = 6;
