@@ -119,7 +119,7 @@ async fn answer(State(api): State<FakeApi>, method: Method, uri: Uri, body: Byte
         }
         return match api.get(&path) {
             Some(object) => json(object),
-            None if uri.query().is_some_and(|q| q.contains("limit=")) => {
+            None if uri.query().is_some_and(|q| !q.contains("watch=")) => {
                 api.lists.lock().unwrap().push(path.clone());
                 let found = list(&api, &uri);
                 let is_listed = |gone: &mut String| gone.starts_with(&format!("{path}/"));
