@@ -13,7 +13,7 @@ const OPTION: &str = "-Djava.security.auth.login.config=";
 const SECTION: &str = "KafkaServer";
 
 /// Adds the sections `KafkaServer` and `<listener>.KafkaServer` of the JAAS file that these Java options name to a broker's properties.
-/// What the properties say themselves wins. Properties that enable no SASL mechanism stay as they are.
+/// What the properties say themselves wins. Properties without SASL stay as they are.
 ///
 /// # Errors
 /// The file cannot be read, or is not a JAAS file.
@@ -23,7 +23,10 @@ pub fn add_jaas_file(
 ) -> Result<(), PropertiesError> {
     let mut options = java_options.split_whitespace().rev();
     let path = options.find_map(|option| option.strip_prefix(OPTION));
-    let has_sasl = properties.keys().any(|key| key.ends_with("sasl.enabled.mechanisms"));
+    // A listener with SASL and without that key has GSSAPI.
+    let protocols = ["listeners", "listener.security.protocol.map"].map(|key| properties.get(key));
+    let has_sasl = properties.keys().any(|key| key.ends_with("sasl.enabled.mechanisms"))
+        || protocols.into_iter().flatten().any(|text| text.to_ascii_uppercase().contains("SASL_"));
     let Some(path) = path.filter(|_| has_sasl) else { return Ok(()) };
     let path = path.trim_start_matches('=').trim_start_matches("file:");
     let text = std::fs::read_to_string(path).map_err(|error| error.to_string());
@@ -90,6 +93,9 @@ mod tests {
         );
         assert_eq!(properties[own], "own");
         assert_eq!(crate::config::check_broker_configs(&properties), Ok(()));
+        let mut by_default = Properties::from([("listeners".into(), "SASL_SSL://:9093".into())]);
+        add_jaas_file(&mut by_default, &format!("{OPTION}{}", file.path().display())).unwrap();
+        assert!(by_default.contains_key("gssapi.sasl.jaas.config"));
         assert!(add_sections(&mut properties, "KafkaServer { M required a=\"${b}\"; };").is_err());
     }
 }
