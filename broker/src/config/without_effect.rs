@@ -128,7 +128,7 @@ mod tests {
             assert!(keys.iter().any(|key| reason(key) == group.reason), "{}", group.reason);
         }
         assert_eq!(reason("num.io.threads"), OTHERWISE);
-        assert_eq!(of_broker("ssl.provider"), Some(GROUPS[0].reason));
+        assert_eq!(of_broker("ssl.provider"), Some(GROUPS[1].reason));
         assert_eq!(of_topic("retention.ms"), None);
     }
 }
