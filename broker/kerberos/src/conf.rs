@@ -28,7 +28,7 @@ impl Conf {
                 match (key.trim(), value.trim().trim_matches('"')) {
                     // The brace can be on the next line.
                     (key, "{" | "") if section == "realms" || value.contains('{') => {
-                        blocks.push(key)
+                        blocks.push(key);
                     }
                     (key, value) => conf.set(section, &blocks, key, value),
                 }

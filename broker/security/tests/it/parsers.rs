@@ -7,7 +7,7 @@ use security::mapping::MappingRules;
 use security::sasl::oauth::{Expected, KeySet, Token, TokenError, Unsecured};
 use security::sasl::scram::{Credential, Hash, InitialUser};
 use security::sasl::{
-    Accounts, ClientExchange, Mechanism, Proved, ScramAccount, ServerExchange, Step, jaas,
+    Accounts, ClientExchange, Mechanism, Proved, Refusal, ScramAccount, ServerExchange, Step, jaas,
 };
 
 const NOW_MS: i64 = 100_000;
@@ -32,6 +32,11 @@ impl Accounts for Ann {
             clock_skew_ms: 30_000,
         };
         rules.check(token, NOW_MS)
+    }
+
+    /// The crate `kerberos` reads tickets, and has tests of its own.
+    fn ticket(&self, _: &[u8]) -> Result<Step, Refusal> {
+        Err(Refusal::new("", "Ann has no Kerberos principal"))
     }
 }
 
