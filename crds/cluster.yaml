@@ -565,7 +565,8 @@ spec:
                       secretName:
                         description: >-
                           A Secret with the authority's `tls.crt` and `tls.key`, such as one of
-                          cert-manager. When it changes, the cluster follows.
+                          cert-manager. When it changes, the cluster follows. The annotations that renew and replace
+                          an authority have no effect on this one.
                         maxLength: 253
                         minLength: 1
                         type: string
@@ -581,7 +582,7 @@ spec:
                     description: Who may connect to the brokers.
                     properties:
                       clientsFrom:
-                        description: "Who may connect to the listeners `scram` and `mtls`, beside the operator's workers. Default: everybody."
+                        description: "Who may connect to the listeners `scram` and `mtls`, beside the operator's workers. Default: everybody. On the way back from `required`, peers that are named here also reach port 9092, where they may do everything without a login."
                         items:
                           description: Pods or addresses, as in a NetworkPolicy.
                           properties:
@@ -618,7 +619,7 @@ spec:
                         maxItems: 64
                         type: array
                       metricsFrom:
-                        description: "Who may connect to the admin port to read metrics, beside brokers and the operator. Default: everybody. All else on that port needs a login."
+                        description: "Who may connect to the admin port to read metrics, beside brokers and the operator. Default: everybody while the mode is `required`, when all else on that port needs a login. On the way back only peers that are named here are admitted, and they need no login."
                         items:
                           description: Pods or addresses, as in a NetworkPolicy.
                           properties:

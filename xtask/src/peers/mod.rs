@@ -27,6 +27,16 @@ pub(crate) const NEEDS: &[Need] = &[
     Need::debian("kadmin.local", "krb5-admin-server", "the principals of that test"),
     Need::debian("kinit", "krb5-user", "kcat's tickets"),
     Need::debian(GSSAPI_PLUGIN, "libsasl2-modules-gssapi-mit", "kcat's logins by Kerberos"),
+    Need::debian(
+        "/usr/lib/python3/dist-packages/gssapi/__init__.py",
+        "python3-gssapi",
+        "kafka-python's logins by Kerberos",
+    ),
+    Need::debian(
+        "/usr/lib/python3/dist-packages/confluent_kafka/__init__.py",
+        "python3-confluent-kafka",
+        "librdkafka's logins by Kerberos",
+    ),
     Need::debian("mvn", "maven", "fetching Kafka's own clients"),
     Need::debian("python3", "python3", "kafka-python"),
 ];

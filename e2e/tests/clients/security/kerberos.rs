@@ -1,6 +1,7 @@
 //! Promise: clients log in with the tickets of a real KDC, as the user that the rules make of their principal, and as to Apache Kafka.
 
 use std::path::Path;
+use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -36,6 +37,7 @@ fn clients_log_in_by_kerberos_and_are_refused_as_by_kafka() -> Result<()> {
         site.realm.kinit(ALICE)?;
         site.kcat(&["-P", "-t", "orders"]).with_context(|| format!("{make:?}"))?;
         if make == Make::Vltava {
+            site.python()?;
             // After SaslHandshake of version 0 the tokens are raw.
             let old = "-L -X api.version.request=false -X broker.version.fallback=0.10.0";
             ensure!(site.kcat(&old.split(' ').collect::<Vec<_>>())?.contains("orders"));
@@ -108,6 +110,23 @@ sasl.kerberos.principal.to.local.rules=RULE:[2:$1@$0](app-.*@{REALM})s/app-(.*)@
                 report.lines().any(|line| line.starts_with(&name) && line.contains(end)),
                 "{report}"
             );
+        }
+        Ok(())
+    }
+
+    /// With the tickets in the cache. By Debian's Python, whose packages have the system's GSSAPI: those from PyPI come without it.
+    fn python(&self) -> Result<()> {
+        let mut own = Command::new(std::env::var("KAFKA_PYTHON").context("no KAFKA_PYTHON")?);
+        let folder =
+            process::run(own.args(["-c", "import site; print(site.getsitepackages()[0])"]), "")?;
+        for client in ["librdkafka", "kafka-python"] {
+            let attempts = json!([{
+                "name": client, "broker": self.broker.addresses[0], "ca": self.certificates.path("ca.crt"), "mechanism": "GSSAPI",
+            }]);
+            let mut python = self.realm.command("/usr/bin/python3");
+            python.env("PYTHONPATH", folder.trim()).args([&format!("{DRIVERS}/logins.py"), client]);
+            let report = process::run(&mut python, &attempts.to_string())?;
+            ensure!(report.trim() == format!("{client}\tok"), "{report}");
         }
         Ok(())
     }

@@ -27,6 +27,9 @@ def librdkafka_config(attempt):
         files = {"ssl.certificate.location": attempt["certificate"], "ssl.key.location": attempt["certificate"]}
         return {**config, **files, "security.protocol": "SSL"}
     config["sasl.mechanism"] = attempt["mechanism"]
+    if attempt["mechanism"] == "GSSAPI":
+        # The tickets are in the cache: no kinit is run.
+        return {**config, "sasl.kerberos.min.time.before.relogin": "0"}
     if attempt["mechanism"] != "OAUTHBEARER":
         return {**config, "sasl.username": attempt["user"], "sasl.password": attempt["password"]}
     if "provider" not in attempt:
@@ -73,6 +76,8 @@ def kafka_python_config(attempt):
     config = {"bootstrap_servers": attempt["broker"], "ssl_cafile": attempt["ca"], "security_protocol": "SASL_SSL"}
     if "certificate" in attempt:
         return {**config, "security_protocol": "SSL", "ssl_certfile": attempt["certificate"]}
+    if attempt["mechanism"] == "GSSAPI":
+        return {**config, "sasl_mechanism": "GSSAPI"}
     login = {"sasl_plain_username": attempt["user"], "sasl_plain_password": attempt["password"], "sasl_oauth_token_provider": Provider()}
     return {**config, **login, "sasl_mechanism": attempt["mechanism"]}
 
