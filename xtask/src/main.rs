@@ -37,7 +37,7 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Generate Kafka's messages in `protocol/src/generated` out of `protocol/schemas`
+    /// Generate Kafka's messages in `common/protocol/src/generated` out of `common/protocol/schemas`
     Codegen(generated::Args),
     /// Write all generated files anew (or, with --check, say which ones are out of date)
     Generate(generated::Args),

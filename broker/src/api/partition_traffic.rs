@@ -1,5 +1,5 @@
 //! PartitionTraffic: one of our own, by which the active controller learns what other brokers have measured (see
-//! `protocol/schemas/own` and [`crate::traffic`]).
+//! `common/protocol/schemas/own` and [`crate::traffic`]).
 
 use std::collections::HashMap;
 use std::sync::Arc;

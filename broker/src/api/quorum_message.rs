@@ -1,4 +1,4 @@
-//! QuorumMessage: one of our own, by which nodes' quorums speak (see `protocol/schemas/own`).
+//! QuorumMessage: one of our own, by which nodes' quorums speak (see `common/protocol/schemas/own`).
 
 use std::sync::Arc;
 use std::time::Duration;

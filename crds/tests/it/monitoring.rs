@@ -22,7 +22,7 @@ const SOURCES: [(&str, &[&str]); 5] = [
     ("vltava_connect_", &["connect/src/metrics.rs"]),
     ("vltava_operator_", &["operator/src/metrics.rs"]),
     ("vltava_streams_", &["streams/src/runtime/metrics.rs"]),
-    ("schema_registry_", &["registry/src/rest/health.rs"]),
+    ("schema_registry_", &["services/registry/src/rest/health.rs"]),
 ];
 
 fn read(path: &str) -> String {

@@ -1,4 +1,4 @@
-//! Kafka's message JSON (`protocol/schemas`) → Rust (`protocol/src/generated`).
+//! Kafka's message JSON (`common/protocol/schemas`) → Rust (`common/protocol/src/generated`).
 //!
 //! `schema` reads the JSON, `field` knows how one field looks in Rust, `structs` writes one struct,
 //! `module` writes one message's file and the list of all of them.
@@ -17,7 +17,7 @@ use anyhow::{Context, bail};
 
 /// Generates the messages. With `check` nothing is written, and a difference to the committed files is an error.
 pub(crate) fn run(check: bool) -> anyhow::Result<()> {
-    let protocol = Path::new(env!("CARGO_MANIFEST_DIR")).join("../protocol");
+    let protocol = Path::new(env!("CARGO_MANIFEST_DIR")).join("../common/protocol");
     let wanted = generate(&protocol.join("schemas"))?;
     let target = protocol.join("src/generated");
     let stale = stale_files(&target, &wanted)?;

@@ -12,7 +12,7 @@ const FILES: [&str; 2] = ["pom.xml", "NoDynamicConfig.java"];
 
 /// Builds the server, once for each content of the project's files, and returns the jar that starts it.
 pub(crate) fn install() -> Result<PathBuf> {
-    let source = workspace::root().join("registry/tests/java/apicurio");
+    let source = workspace::root().join("services/registry/tests/java/apicurio");
     let root = workspace::cache_dir()?.join("peers/apicurio");
     let texts = FILES.iter().map(|file| fs::read_to_string(source.join(file)));
     let content = texts.collect::<Result<String, _>>()?;

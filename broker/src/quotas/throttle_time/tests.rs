@@ -7,7 +7,7 @@ use super::*;
 fn every_response_has_the_field_where_its_schema_has_it() {
     for &key in ApiKey::ALL {
         let path = format!(
-            "{}/../protocol/schemas/{}Response.json",
+            "{}/../common/protocol/schemas/{}Response.json",
             env!("CARGO_MANIFEST_DIR"),
             key.name()
         );

@@ -2,9 +2,9 @@
 
 // The crate `broker-testing` would have these tests wait for the broker to compile.
 #[allow(dead_code, unreachable_pub, reason = "it is the public module of another crate")]
-#[path = "../../../../broker/testing/src/certificates.rs"]
+#[path = "../../../../testing/broker/src/certificates.rs"]
 mod certificates;
-#[path = "../../../../broker/security/tests/it/damage.rs"]
+#[path = "../../../security/tests/it/damage.rs"]
 mod damage;
 mod damaged;
 mod handshakes;
