@@ -67,8 +67,8 @@ metrics:
   rules:
     enabled: false
     labels: {}
-    # Address at which those who get an alert can read docs/alerts.md.
-    runbooks: docs/alerts.md
+    # Address at which those who get an alert can read docs/guides/operate/alerts.md.
+    runbooks: docs/guides/operate/alerts.md
   # ConfigMaps with Grafana's dashboards.
   dashboards:
     enabled: false

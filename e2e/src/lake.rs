@@ -1,4 +1,4 @@
-//! The database and the store of `examples/lake`, and what docs/lake.md promises of them wherever the pipeline runs.
+//! The database and the store of `examples/lake`, and what docs/guides/connect/data-lake.md promises of them wherever the pipeline runs.
 
 use std::fs;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::{duckdb, wait};
 
 pub const FOLDER: &str = "examples/lake";
 
-const MANUAL: &str = include_str!("../../docs/lake.md");
+const MANUAL: &str = include_str!("../../docs/guides/connect/data-lake.md");
 const DEADLINE: Duration = Duration::from_secs(180);
 const DATABASE: &str = "bakery";
 const FILES: &str = "read_parquet('topics/shop-orders/*/*.parquet')";
@@ -68,13 +68,19 @@ impl Lake {
     pub fn check_first_orders(&self) -> Result<()> {
         self.insert()?;
         let days = self.until_equal()?;
-        ensure!(days.lines().count() == 3 && MANUAL.contains(&days), "docs/lake.md lacks\n{days}");
+        ensure!(
+            days.lines().count() == 3 && MANUAL.contains(&days),
+            "docs/guides/connect/data-lake.md lacks\n{days}"
+        );
         Ok(())
     }
 }
 
 /// The arguments of a command; fails unless the manual has it.
 pub fn command_in_manual(command: &str) -> Result<Vec<&str>> {
-    ensure!(MANUAL.contains(&format!("\n$ {command}\n")), "docs/lake.md lacks `{command}`");
+    ensure!(
+        MANUAL.contains(&format!("\n$ {command}\n")),
+        "docs/guides/connect/data-lake.md lacks `{command}`"
+    );
     Ok(command.split(' ').skip(1).collect())
 }

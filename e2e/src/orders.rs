@@ -1,4 +1,4 @@
-//! The databases of `examples/orders`, and what docs/orders.md promises of them wherever the pipeline runs.
+//! The databases of `examples/orders`, and what docs/guides/connect/database-pipeline.md promises of them wherever the pipeline runs.
 
 use std::fs;
 use std::time::Duration;
@@ -36,7 +36,7 @@ spec:
     value.converter.schema.registry.url: http://demo-registry:8081
 ";
 
-const MANUAL: &str = include_str!("../../docs/orders.md");
+const MANUAL: &str = include_str!("../../docs/guides/connect/database-pipeline.md");
 const DEADLINE: Duration = Duration::from_secs(180);
 /// What both tables have before the change.
 const COLUMNS: &str = "id, item, price";
@@ -128,6 +128,9 @@ impl Databases {
 
 /// The arguments of a command; fails unless the manual has it.
 pub fn command_in_manual(command: &str) -> Result<Vec<&str>> {
-    ensure!(MANUAL.contains(&format!("\n$ {command}\n")), "docs/orders.md lacks `{command}`");
+    ensure!(
+        MANUAL.contains(&format!("\n$ {command}\n")),
+        "docs/guides/connect/database-pipeline.md lacks `{command}`"
+    );
     Ok(command.split(' ').skip(1).collect())
 }

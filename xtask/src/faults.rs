@@ -1,4 +1,4 @@
-//! `cargo xtask faults`: real brokers under faults, into docs/failure-modes.md. The short set is a stage of `test`.
+//! `cargo xtask faults`: real brokers under faults, into docs/concepts/failure-modes.md. The short set is a stage of `test`.
 
 use std::path::PathBuf;
 
@@ -38,7 +38,7 @@ pub(crate) struct Args {
     /// What the choice of victims follows from
     #[arg(long, value_name = "N", default_value_t = 1)]
     seed: u64,
-    /// Where the report goes, such as docs/failure-modes.md; standard output when absent
+    /// Where the report goes, such as docs/concepts/failure-modes.md; standard output when absent
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
     /// The `vltava` binary of an earlier release, for scenarios that upgrade from it; without it they are left out

@@ -110,7 +110,9 @@ pub(crate) fn e2e(long: bool, only: &[&str], environment: &[(&str, OsString)]) -
     result?;
     // Tests without load write no line.
     if table.is_empty()? && !process::output(tests().arg("--list"))?.contains(": test") {
-        bail!("no test's name has one of {only:?} in it, see docs/kubernetes-faults.md");
+        bail!(
+            "no test's name has one of {only:?} in it, see docs/guides/operate/kubernetes-faults.md"
+        );
     }
     Ok(())
 }

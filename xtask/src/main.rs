@@ -47,7 +47,7 @@ enum Command {
     Docs(generated::Args),
     /// Measure against Apache Kafka, side by side, into docs/performance.md
     Bench(bench::Args),
-    /// Hurt real brokers under load and judge what their clients saw, into docs/failure-modes.md
+    /// Hurt real brokers under load and judge what their clients saw, into docs/concepts/failure-modes.md
     Faults(faults::Args),
     /// Simulate quorums and whole clusters from any number of seeds
     Sim(sim::Args),

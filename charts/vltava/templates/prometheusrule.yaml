@@ -10,5 +10,5 @@ metadata:
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
-  {{- .Files.Get "monitoring/rules.yaml" | replace "docs/alerts.md" .Values.metrics.rules.runbooks | trim | nindent 2 }}
+  {{- .Files.Get "monitoring/rules.yaml" | replace "docs/guides/operate/alerts.md" .Values.metrics.rules.runbooks | trim | nindent 2 }}
 {{- end }}

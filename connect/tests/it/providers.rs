@@ -16,7 +16,7 @@ async fn a_secret_is_used_and_never_shown() {
     std::fs::write(secrets.join("db.properties"), format!("password={SECRET}\n")).unwrap();
     std::fs::write(&database, format!("{SECRET}\norders\n")).unwrap();
     let (_, example) =
-        include_str!("../../../docs/connect.md").split_once("```properties\n").unwrap();
+        include_str!("../../../docs/concepts/connect.md").split_once("```properties\n").unwrap();
     let example =
         example.split("```").next().unwrap().replace("/etc/secrets", secrets.to_str().unwrap());
     let mut worker = platform.worker_config();

@@ -14,8 +14,9 @@ async fn the_example_of_the_docs_commits_the_offsets_of_the_topic_that_it_read()
         None,
     ];
     platform.produce("shop.orders", &values).await;
-    let (_, example) =
-        include_str!("../../../docs/transformations.md").split_once("```json\n").unwrap();
+    let (_, example) = include_str!("../../../docs/guides/connect/transformations.md")
+        .split_once("```json\n")
+        .unwrap();
     platform.create("a", serde_json::from_str(example.split("```").next().unwrap()).unwrap()).await;
     platform
         .until_lines("orders.txt", &["orders {id=1, card=****}", "orders {id=3, card=****}"])

@@ -77,12 +77,15 @@ fn every_metric_of_a_rule_or_dashboard_is_in_the_code() {
 
 #[test]
 fn every_alert_links_its_runbook_and_every_runbook_has_its_alert() {
-    let page = read("docs/alerts.md");
+    let page = read("docs/guides/operate/alerts.md");
     let runbooks: BTreeSet<_> = page.lines().filter_map(|line| line.strip_prefix("## ")).collect();
     let alerts = alerts();
     for alert in &alerts {
         let anchor = alert["alert"].as_str().unwrap().to_lowercase();
-        assert_eq!(alert["annotations"]["runbook_url"], format!("docs/alerts.md#{anchor}"));
+        assert_eq!(
+            alert["annotations"]["runbook_url"],
+            format!("docs/guides/operate/alerts.md#{anchor}")
+        );
     }
     assert_eq!(runbooks, alerts.iter().map(|alert| alert["alert"].as_str().unwrap()).collect());
 }

@@ -96,7 +96,8 @@ fn a_connector_runs_unless_told_otherwise() {
 
 #[test]
 fn the_manuals_settings_of_pods_read() {
-    let (_, rest) = include_str!("../../../docs/operating.md").split_once("```yaml\n").unwrap();
+    let (_, rest) =
+        include_str!("../../../docs/guides/operate/kubernetes.md").split_once("```yaml\n").unwrap();
     let (text, _) = rest.split_once("```").unwrap();
     let cluster: crds::cluster::resource::Cluster = serde_saphyr::from_str(text).unwrap();
     let pod = serde_json::to_value(cluster.spec.pod).unwrap();

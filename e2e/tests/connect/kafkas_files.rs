@@ -1,4 +1,4 @@
-//! The files and commands of docs/connect-standalone.md.
+//! The files and commands of docs/guides/connect/standalone.md.
 
 use std::fs;
 use std::io::Write;
@@ -12,7 +12,7 @@ use e2e::vltava::{self, Server};
 use e2e::{process, wait};
 use tempfile::TempDir;
 
-const MANUAL: &str = include_str!("../../../docs/connect-standalone.md");
+const MANUAL: &str = include_str!("../../../docs/guides/connect/standalone.md");
 
 /// A broker, and a folder with the manual's files.
 struct Quickstart {

@@ -13,7 +13,7 @@ use e2e::wait;
 use crate::node_drain::Uncordon;
 use crate::{LINES, operator};
 
-const MANUAL: &str = include_str!("../../../docs/connect-kubernetes.md");
+const MANUAL: &str = include_str!("../../../docs/guides/connect/kubernetes.md");
 const DEADLINE: Duration = Duration::from_secs(120);
 /// What the manual's sink writes for the one line, and the part of it that is in the Secret.
 const WRITTEN: &str = "hunter2 one";

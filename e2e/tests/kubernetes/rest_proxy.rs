@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::operator;
 
-const MANUAL: &str = include_str!("../../../docs/rest-proxy-kubernetes.md");
+const MANUAL: &str = include_str!("../../../docs/guides/connect/rest-proxy-kubernetes.md");
 const CLUSTER: &str = "clusters.vltava.dev/demo";
 const DEADLINE: Duration = Duration::from_secs(180);
 

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::operator;
 
-const MANUAL: &str = include_str!("../../../docs/schema-registry.md");
+const MANUAL: &str = include_str!("../../../docs/guides/connect/schema-registry.md");
 const DEADLINE: Duration = Duration::from_secs(120);
 const CLUSTER: &str = "
 apiVersion: vltava.dev/v1alpha1

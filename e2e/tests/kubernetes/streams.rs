@@ -1,4 +1,4 @@
-//! The life of a StreamsApp, as docs/streams-kubernetes.md describes it.
+//! The life of a StreamsApp, as docs/guides/process/kubernetes.md describes it.
 
 mod app;
 mod changes;

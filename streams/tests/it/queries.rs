@@ -204,7 +204,7 @@ async fn every_worker_answers_for_all_partitions_or_not_at_all() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_app_of_the_manual_gives_its_answer() {
-    let page = include_str!("../../../docs/streams-queries.md");
+    let page = include_str!("../../../docs/guides/process/queries.md");
     let block = |start: &str| page.split_once(start).unwrap().1.split_once("```").unwrap().0;
     let spec = serde_saphyr::from_str(block("```yaml")).unwrap();
     let topology = Arc::new(streams::app::compile_app(&spec).unwrap());

@@ -10,7 +10,7 @@
 //! | `scenario` | what happens, one file a family |
 //! | `run` | one scenario from an empty cluster to its verdict |
 //! | `history`, `check` | what clients did and saw, and the rules that judge it |
-//! | `report` | `docs/failure-modes.md` |
+//! | `report` | `docs/concepts/failure-modes.md` |
 //!
 //! It must not know the broker's code, only that of the client under test: what it sees is what a user sees, over the network.
 #![allow(clippy::print_stdout)] // a command line tool

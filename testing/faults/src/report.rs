@@ -1,4 +1,4 @@
-//! The page that the runs write: `docs/failure-modes.md`.
+//! The page that the runs write: `docs/concepts/failure-modes.md`.
 
 use std::fmt::Write as _;
 
@@ -108,7 +108,7 @@ fn seconds(nanoseconds: u64) -> String {
 pub(crate) fn markdown(rows: &[Row], seed: u64) -> String {
     let mut text = String::from(
         "# Failure modes\n\n\
-         <!-- Written by `cargo xtask faults --out docs/failure-modes.md`. -->\n\n\
+         <!-- Written by `cargo xtask faults --out docs/concepts/failure-modes.md`. -->\n\n\
          Real broker processes, each in a network namespace of its own, are hurt while librdkafka and Java clients \
          write and read, and clients of the crate `client` copy what was written in transactions. A checker after the rules of Jepsen's Kafka workload judges what they saw. *Other breaches* \
          are offsets with two values, records out of order, polls or committed offsets that went back, records that \

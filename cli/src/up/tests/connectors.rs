@@ -274,7 +274,7 @@ fn a_wrong_edit_leaves_what_runs_alone() {
 
 #[test]
 fn several_workers_are_accepted_and_a_value_from_a_secret_is_refused() {
-    let manual = include_str!("../../../../docs/connect-kubernetes.md");
+    let manual = include_str!("../../../../docs/guides/connect/kubernetes.md");
     let (example, _) = manual.split_once("```yaml\n").unwrap().1.split_once("```").unwrap();
     let refused = refusals(example, &Actual::default());
     assert_eq!(refused.len(), 1, "{refused:?}");

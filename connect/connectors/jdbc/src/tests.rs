@@ -79,7 +79,7 @@ fn table_row(key: &ConfigKey) -> String {
 
 #[test]
 fn the_docs_have_the_keys_as_they_are_defined() {
-    let docs = include_str!("../../../../docs/jdbc.md");
+    let docs = include_str!("../../../../docs/connectors/jdbc.md");
     let common = keys::define([]);
     let own = [JdbcSourceConnector::default().config_def(), JdbcSinkConnector.config_def()];
     let own = own.iter().map(|def| &def.keys()[common.keys().len()..]);
@@ -89,5 +89,9 @@ fn the_docs_have_the_keys_as_they_are_defined() {
         .map(|keys| keys.iter().map(table_row).collect::<String>());
     let stale: Vec<String> =
         tables.filter(|rows| !docs.contains(&format!("---|\n{rows}\n"))).collect();
-    assert!(stale.is_empty(), "docs/jdbc.md must have these tables:\n\n{}", stale.join("\n"));
+    assert!(
+        stale.is_empty(),
+        "docs/connectors/jdbc.md must have these tables:\n\n{}",
+        stale.join("\n")
+    );
 }

@@ -5,7 +5,7 @@ use connect_api::{Plugin, Role};
 use crate::platform::make;
 use crate::support::assert_refused;
 
-pub(crate) const MANUAL: &str = include_str!("../../../../docs/converters.md");
+pub(crate) const MANUAL: &str = include_str!("../../../../docs/guides/connect/converters.md");
 
 #[test]
 fn what_is_not_built_or_cannot_work_is_refused() {

@@ -10,7 +10,8 @@ use crate::support::append;
 
 /// The example of the manual. It takes lines that are numbers.
 fn source() -> Value {
-    let (_, example) = include_str!("../../../../docs/connect.md").split_once("```json\n").unwrap();
+    let (_, example) =
+        include_str!("../../../../docs/concepts/connect.md").split_once("```json\n").unwrap();
     serde_json::from_str(example.split_once("```").unwrap().0).unwrap()
 }
 

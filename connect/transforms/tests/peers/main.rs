@@ -1,7 +1,7 @@
 //! Our transformations and predicates beside Kafka's own classes, on random records and configurations from a fixed seed.
 //!
 //! One JVM runs `Originals.java`: a line of JSON in for each case, and a line out. Both sides must refuse the same configurations and
-//! the same records, and make the same of all others. What differs on purpose (docs/transformations.md) is not generated.
+//! the same records, and make the same of all others. What differs on purpose (docs/guides/connect/transformations.md) is not generated.
 
 mod configs;
 mod json;

@@ -53,7 +53,7 @@ pub(super) fn start(namespace: &Namespace) -> Result<()> {
 
 /// Runs the command of the manual that begins with these words.
 pub(super) fn run_from_manual(namespace: &Namespace, beginning: &str) -> Result<String> {
-    let manual = std::fs::read_to_string(repository("docs/streams-kubernetes.md"))?;
+    let manual = std::fs::read_to_string(repository("docs/guides/process/kubernetes.md"))?;
     let line = manual.lines().find(|line| line.starts_with(beginning));
     let line = line.with_context(|| format!("the manual has no command `{beginning}`"))?;
     let words: Vec<&str> = line.split(' ').skip(1).map(|word| word.trim_matches('\'')).collect();

@@ -44,7 +44,7 @@ mod tests {
 
     #[test]
     fn the_manual_names_each_and_brokers_take_it_as_a_cluster_wide_default() {
-        let manual = include_str!("../../../../docs/operating.md");
+        let manual = include_str!("../../../../docs/guides/operate/kubernetes.md");
         let tables = [
             include_str!("../../../../broker/src/config/table/groups.rs"),
             include_str!("../../../../broker/src/config/table/log.rs"),

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::support::Cluster;
 
-const MANUAL: &str = include_str!("../../../../docs/schema-registry.md");
+const MANUAL: &str = include_str!("../../../../docs/guides/connect/schema-registry.md");
 
 #[tokio::test]
 async fn the_manuals_session_goes_as_it_says() {

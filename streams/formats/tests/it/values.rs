@@ -131,7 +131,7 @@ pipelines: [{{name: p, from: in, to: {{topic: a, route: {{by: key, topics: [b]}}
 
 #[test]
 fn the_apps_of_the_manual_pass_their_tests() {
-    let page = include_str!("../../../../docs/streams-formats.md");
+    let page = include_str!("../../../../docs/guides/process/formats.md");
     let apps: Vec<_> =
         page.split("```yaml").skip(1).filter_map(|rest| rest.split("```").next()).collect();
     assert!(apps.iter().any(|app| app.contains("schemaRegistry")));

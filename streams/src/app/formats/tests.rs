@@ -4,7 +4,7 @@ use crate::{Format, Serde, TestDriver, topology::NodeKind};
 
 #[test]
 fn the_apps_of_the_manual_that_need_no_registry_pass_their_tests() {
-    let page = include_str!("../../../../docs/streams-formats.md");
+    let page = include_str!("../../../../docs/guides/process/formats.md");
     let apps = page.split("```yaml").skip(1).filter_map(|rest| rest.split("```").next());
     let apps: Vec<_> = apps.filter(|app| !app.contains("schemaRegistry")).collect();
     assert!(!apps.is_empty());

@@ -1,11 +1,11 @@
-//! The example of docs/jdbc.md: from a table in PostgreSQL to one in MySQL.
+//! The example of docs/connectors/jdbc.md: from a table in PostgreSQL to one in MySQL.
 
 use connect_api::config::Config;
 
 use crate::database::Database;
 use crate::worker::{Sink, Source};
 
-const DOCS: &str = include_str!("../../../../../docs/jdbc.md");
+const DOCS: &str = include_str!("../../../../../docs/connectors/jdbc.md");
 
 fn blocks(language: &str) -> impl Iterator<Item = &'static str> {
     DOCS.split("```").filter_map(move |block| block.strip_prefix(language))

@@ -8,7 +8,7 @@ use anyhow::{Context as _, Result, ensure};
 use e2e::process;
 use e2e::vltava::{self, Server};
 
-const PAGE: &str = include_str!("../../../../../docs/rest-proxy.md");
+const PAGE: &str = include_str!("../../../../../docs/guides/connect/rest-proxy.md");
 const REGISTRY: &str = include_str!("../../../../../examples/orders/cluster.yaml");
 
 fn up(dir: &Path, more: &[&str]) -> Result<Server> {

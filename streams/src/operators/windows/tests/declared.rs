@@ -77,7 +77,7 @@ fn mistakes_are_named() {
 
 #[test]
 fn the_apps_of_the_manual_pass_their_tests() {
-    let page = include_str!("../../../../../docs/windows.md");
+    let page = include_str!("../../../../../docs/concepts/streams-time.md");
     let apps: Vec<_> =
         page.split("```yaml").skip(1).filter_map(|rest| rest.split("```").next()).collect();
     assert!(!apps.is_empty());

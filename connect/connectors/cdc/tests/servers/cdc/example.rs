@@ -1,4 +1,4 @@
-//! The example of docs/change-data-capture.md, in a real worker.
+//! The example of docs/connectors/change-data-capture.md, in a real worker.
 
 use anyhow::ensure;
 use e2e::platform::Platform;
@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 use super::database::{DEADLINE, Engine, shared};
 use super::delivery::wait_for;
 
-const DOCS: &str = include_str!("../../../../../../docs/change-data-capture.md");
+const DOCS: &str = include_str!("../../../../../../docs/connectors/change-data-capture.md");
 
 fn block(language: &str) -> &'static str {
     DOCS.split("```").find_map(|block| block.strip_prefix(language)).unwrap()

@@ -11,7 +11,7 @@ use e2e::search::{Product, Search};
 use e2e::wait;
 use serde_json::{Map, Value, json};
 
-const DOCS: &str = include_str!("../../../../../../docs/elasticsearch.md");
+const DOCS: &str = include_str!("../../../../../../docs/connectors/elasticsearch.md");
 
 fn block(language: &str) -> &'static str {
     DOCS.split("```").find_map(|block| block.strip_prefix(language)).unwrap().trim_start()

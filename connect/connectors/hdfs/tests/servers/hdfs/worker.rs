@@ -15,7 +15,7 @@ use super::metastore::METASTORE;
 use super::server::SHARED;
 use super::task::config;
 
-const DOCS: &str = include_str!("../../../../../../docs/hdfs.md");
+const DOCS: &str = include_str!("../../../../../../docs/connectors/hdfs.md");
 
 /// Writes the values of a topic as lines.
 pub(super) fn text_sink(name_node: SocketAddr, topic: &str, pairs: &str) -> Json {

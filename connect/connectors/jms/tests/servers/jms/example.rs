@@ -1,4 +1,4 @@
-//! The example of docs/jms.md in a worker: from one queue through Kafka to another.
+//! The example of docs/connectors/jms.md in a worker: from one queue through Kafka to another.
 
 use anyhow::{Result, ensure};
 use e2e::platform::{Part, Platform};
@@ -6,7 +6,7 @@ use e2e::wait;
 
 use super::artemis::{Artemis, DEADLINE};
 
-const DOCS: &str = include_str!("../../../../../../docs/jms.md");
+const DOCS: &str = include_str!("../../../../../../docs/connectors/jms.md");
 
 #[tokio::test]
 async fn the_example_moves_messages_through_kafka() -> Result<()> {

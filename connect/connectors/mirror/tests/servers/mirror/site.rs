@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use super::records::client_of;
 
 pub(super) const PATIENCE: Duration = Duration::from_secs(60);
-pub(super) const MANUAL: &str = include_str!("../../../../../../docs/replicator.md");
+pub(super) const MANUAL: &str = include_str!("../../../../../../docs/connectors/replicator.md");
 
 /// Asks until `probe` has no error.
 pub(super) async fn until<T>(what: &str, mut probe: impl AsyncFnMut() -> Result<T>) -> T {

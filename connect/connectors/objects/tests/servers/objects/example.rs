@@ -1,4 +1,4 @@
-//! The example of docs/object-stores.md.
+//! The example of docs/connectors/object-stores.md.
 
 use anyhow::{Context, Result, ensure};
 use connect_api::config::Config;
@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::bucket::{block_on, files};
 
-const DOCS: &str = include_str!("../../../../../../docs/object-stores.md");
+const DOCS: &str = include_str!("../../../../../../docs/connectors/object-stores.md");
 
 fn block(language: &str) -> Result<&'static str> {
     let block = DOCS.split("```").find_map(|block| block.strip_prefix(language));

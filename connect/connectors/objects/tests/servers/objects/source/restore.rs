@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::until_records;
 
-const MANUAL: &str = include_str!("../../../../../../../docs/object-store-source.md");
+const MANUAL: &str = include_str!("../../../../../../../docs/connectors/object-store-source.md");
 const RECORDS: usize = 900;
 
 fn example(s3: &S3) -> Result<Value> {
