@@ -5,12 +5,14 @@
 //! logs, refusals and the state of `up`; a closed pipe ends a command quietly; SIGINT and SIGTERM stop every
 //! long-running command cleanly.
 
+#[cfg(feature = "kubernetes")]
 mod app_library;
 mod args;
 mod commands;
 mod connect_topics;
 mod console;
 mod format;
+#[cfg(feature = "kubernetes")]
 mod kubernetes;
 mod logging;
 mod objects;
@@ -25,6 +27,13 @@ mod yaml;
 use std::process::ExitCode;
 
 use streams::program::shutdown;
+
+// `--all-features` enables the simulation's planted bugs. Linting that is fine; linking it is not.
+#[cfg(not(clippy))]
+const _: () = assert!(
+    !storage::HAS_TEST_HOOKS,
+    "the feature `sim/hooks` is for the simulation only; build `vltava` with `--features full`"
+);
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -10,6 +10,10 @@ pub(crate) const NO_REGISTRY: &str = "this build has no schema registry; add it 
 #[cfg(not(feature = "rest"))]
 pub(crate) const NO_REST: &str = "this build has no REST proxy; add it with `cargo build --release -p vltava --features rest`, or use the image";
 
+/// The error of a build without the feature `kubernetes`.
+#[cfg(not(feature = "kubernetes"))]
+pub(crate) const NO_KUBERNETES: &str = "this build has no Kubernetes support";
+
 /// The formats of StreamsApps that use a schema registry.
 #[cfg(feature = "registry")]
 pub(crate) const APP_FORMATS: streams_formats::AppFormats = streams_formats::AppFormats;

@@ -39,6 +39,7 @@ mod tests {
         assert_eq!(parse_pair("retention.ms"), Err("'retention.ms' is not KEY=VALUE".into()));
     }
 
+    #[cfg(feature = "kubernetes")]
     proptest! {
         /// As in the ConfigMaps of brokers and workers on Kubernetes.
         #[test]

@@ -39,7 +39,12 @@ pub mod topic;
 pub mod user;
 
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
-use kube::CustomResourceExt as _;
+use kube_core::{self as core, CustomResourceExt as _};
+use kube_derive::{CustomResource, KubeSchema};
+
+// The derive macros expand to paths under `::kube`. Providing those paths here avoids a dependency
+// on the `kube` facade, which would add the API client to every build that only reads manifests.
+extern crate self as kube;
 
 pub use cluster::{Cluster, ClusterSpec, ClusterStatus, LostVolume, Replacing, Retention, Scaling};
 pub use common::{LocalRef, Resources, Storage};

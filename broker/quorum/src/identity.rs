@@ -265,15 +265,15 @@ mod tests {
     #[test]
     fn a_first_start_may_be_interrupted_anywhere() {
         let at = Path::new("/volume/data");
-        let establish = |disk: &sim::SimDisk, seed: u8| {
+        let establish = |disk: &sim_disk::SimDisk, seed: u8| {
             Identity::establish(disk, at, 0, Some("c"), &mut Count(seed))
         };
-        let whole = sim::SimDisk::new(1);
+        let whole = sim_disk::SimDisk::new(1);
         establish(&whole, 0).unwrap();
         for (calls, power_fails) in
             (0..=whole.calls()).flat_map(|calls| [(calls, false), (calls, true)])
         {
-            let disk = sim::SimDisk::new(calls);
+            let disk = sim_disk::SimDisk::new(calls);
             disk.stop_after_calls(calls);
             let first = establish(&disk, 0);
             if power_fails {

@@ -58,3 +58,7 @@ pub use folder_mark::FolderMark;
 pub use log::{Log, LogConfig};
 pub use log_dir::{Folder, FutureLog, LogDir, LogDirError};
 pub use write_gate::{WriteGate, Writes};
+
+/// Whether this build contains the simulation's planted bugs.
+#[doc(hidden)]
+pub const HAS_TEST_HOOKS: bool = cfg!(feature = "planted");

@@ -4,9 +4,6 @@ use std::process::ExitCode;
 
 use clap::Args;
 
-use crate::app_library::{Library, check_app};
-use crate::shutdown;
-
 const EXAMPLES: &str = "\
 Examples:
   vltava operator                       all namespaces; credentials of the pod, or of ~/.kube/config
@@ -23,8 +20,16 @@ pub(crate) struct OperatorArgs {
     namespace: Option<String>,
 }
 
+#[cfg(not(feature = "kubernetes"))]
+pub(crate) async fn run(_: OperatorArgs) -> anyhow::Result<ExitCode> {
+    anyhow::bail!(crate::plugins::NO_KUBERNETES)
+}
+
+#[cfg(feature = "kubernetes")]
 pub(crate) async fn run(args: OperatorArgs) -> anyhow::Result<ExitCode> {
-    let stop = shutdown::on_signal()?;
+    use crate::app_library::{Library, check_app};
+
+    let stop = crate::shutdown::on_signal()?;
     let config = ::operator::OperatorConfig::from_env().with_check(check_app);
     let config =
         ::operator::OperatorConfig { namespace: args.namespace.or(config.namespace), ..config };

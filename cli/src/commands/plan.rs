@@ -7,7 +7,6 @@ use std::process::ExitCode;
 use clap::Args;
 
 use super::cluster::ClusterArgs;
-use crate::kubernetes;
 use crate::up::preview;
 
 /// Something would be made or changed.
@@ -48,7 +47,10 @@ pub(crate) struct PlanArgs {
 
 pub(crate) async fn run(args: PlanArgs) -> anyhow::Result<ExitCode> {
     let report = if args.kubernetes {
-        kubernetes::preview(&args.files, args.namespace).await?
+        #[cfg(not(feature = "kubernetes"))]
+        anyhow::bail!(crate::plugins::NO_KUBERNETES);
+        #[cfg(feature = "kubernetes")]
+        crate::kubernetes::preview(&args.files, args.namespace).await?
     } else {
         let client = args.cluster.client()?;
         preview::preview(&args.files, &client).await?

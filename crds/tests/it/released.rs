@@ -2,7 +2,7 @@
 
 use crds::streams_app::{Processing, Step, input, pipeline, resource, step, test};
 use crds::{Reason, StreamsApp, StreamsAppSpec};
-use kube::CustomResourceExt as _;
+use kube_core::CustomResourceExt as _;
 
 const _: fn(Reason) = |reason| match reason {
     Reason::NotReconciled

@@ -2,7 +2,6 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | [`disk`] | [`SimDisk`]: loses what was not synced, tears writes, runs full |
 //! | [`log_crash`] | a partition's log through crashes: nothing durable is lost, nothing false is read |
 //! | [`many`] | many seeds over all cores |
 //! | [`metadata_crash`] | the metadata log through crashes: every answered command is there, none is half there |
@@ -18,10 +17,11 @@
 //! A scenario that cannot fail proves nothing, so each can be told to break a rule ([`Planted`], [`quorum::Bug`](mod@quorum)); tests check that the
 //! broken rule is found.
 
+#![cfg(feature = "hooks")]
+
 mod clock;
 pub mod cluster;
 pub mod connect;
-pub mod disk;
 pub mod log_crash;
 pub mod many;
 mod metadata_check;
@@ -31,7 +31,7 @@ pub mod quorum;
 mod seams;
 pub mod streams;
 
-pub use disk::SimDisk;
+pub use sim_disk::SimDisk;
 
 /// A bug made on purpose, to see that the checks find it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -8,8 +8,8 @@ use quorum::record::PartitionRecord;
 use quorum::{MetadataImage, MetadataLog, MetadataRecord};
 use storage::Disk;
 
-use crate::disk::{SimDisk, data_dir};
 use crate::{Planted, Violation};
+use sim_disk::{SimDisk, data_dir};
 
 /// Small, so that short runs compact often.
 const COMPACT_FROM_BYTES: u64 = 2_000;

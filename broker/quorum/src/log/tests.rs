@@ -171,7 +171,7 @@ fn a_damaged_snapshot_refuses_to_start() {
 
 #[test]
 fn a_full_disk_refuses_an_append_and_the_next_one_may_succeed() {
-    let disk = sim::SimDisk::new(1);
+    let disk = sim_disk::SimDisk::new(1);
     let open = || {
         let shared: Arc<dyn Disk> = Arc::new(disk.clone());
         MetadataLog::open(shared, Path::new("data/metadata")).unwrap()
@@ -190,7 +190,7 @@ fn a_full_disk_refuses_an_append_and_the_next_one_may_succeed() {
 
 #[test]
 fn after_a_failed_sync_nothing_is_appended_any_more() {
-    let disk = sim::SimDisk::new(1);
+    let disk = sim_disk::SimDisk::new(1);
     disk.create_dir(Path::new("data")).unwrap();
     let shared: Arc<dyn Disk> = Arc::new(disk.clone());
     let (mut log, ..) = MetadataLog::open(shared, Path::new("data/metadata")).unwrap();

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::sync::mpsc;
 
 use protocol::Uuid;
-use sim::SimDisk;
+use sim_disk::SimDisk;
 
 use super::*;
 use crate::controller::{AllocateProducerIds, ConfigError};

@@ -7,7 +7,7 @@ use bytes::{Bytes, BytesMut};
 use protocol::Segment;
 use protocol::records::batches;
 use replica::{Assignment, Replica, Rules};
-use sim::SimDisk;
+use sim_disk::SimDisk;
 use storage::log::{FlushPlan, Read};
 use storage::{BoundedDisk, Disk, LogConfig, LogDir};
 

@@ -1,4 +1,4 @@
-//! The only way to files: a seam, so that a seeded disk (`sim::SimDisk`) can take the real one's place.
+//! The only way to files: a seam, so that a seeded disk (`sim_disk::SimDisk`) can take the real one's place.
 //!
 //! All calls are synchronous; who may not block (a network task) must ask through a thread that may.
 //! A write is durable only after [`DiskFile::sync`]; a created, renamed or removed name only after

@@ -8,7 +8,7 @@ use super::machine::Machine;
 use super::process::Offline;
 use super::world::World;
 use super::{Mistake, SESSION_MS};
-use crate::disk::data_dir;
+use sim_disk::data_dir;
 
 impl World {
     /// A machine comes back with an empty disk.

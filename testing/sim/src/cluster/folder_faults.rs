@@ -9,7 +9,7 @@ use super::event::Event;
 use super::machine::Machine;
 use super::process::{Offline, Process};
 use super::world::World;
-use crate::disk::data_dir;
+use sim_disk::data_dir;
 
 impl World {
     /// Somebody removes one partition's folder of a broker that is down, or all of them. Those that no checkpoint speaks of stay:

@@ -11,8 +11,8 @@ use super::holders::Ends;
 use super::node::CLUSTER_ID;
 use super::process::Process;
 use crate::clock::MachineClock;
-use crate::disk::{SimDisk, data_dir};
 use crate::seams::Seeded;
+use sim_disk::{SimDisk, data_dir};
 
 /// 2026, in milliseconds since 1970.
 const WALL_MS: i64 = 1_780_000_000_000;

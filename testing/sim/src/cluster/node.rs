@@ -10,9 +10,9 @@ use storage::Disk;
 use super::machine::Machine;
 use super::plan::Plan;
 use super::{Bug, Mistake, SESSION_MS};
-use crate::disk::data_dir;
 use crate::quorum::machine::TIMING;
 use crate::seams::AnyConfig;
+use sim_disk::data_dir;
 
 pub(super) const CLUSTER_ID: &str = "simulated";
 

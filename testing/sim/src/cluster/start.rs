@@ -12,8 +12,8 @@ use super::plan::Plan;
 use super::process::Process;
 use super::throttle::Rates;
 use super::{Bug, Mistake};
-use crate::disk::data_dir;
 use crate::seams::Seeded;
+use sim_disk::data_dir;
 
 /// What is kept free for the metadata, in proportion to logs of some kilobytes.
 const RESERVE_BYTES: u64 = 3_000;

@@ -12,7 +12,7 @@ use super::hosted::Hosted;
 use super::message::Key;
 use super::world::World;
 use super::{CHURN_TOPIC, Mistake};
-use crate::disk::data_dir;
+use sim_disk::data_dir;
 
 /// What the run has shown so far of the topic that comes and goes.
 #[derive(Debug, Default)]

@@ -12,7 +12,7 @@
 //! Then another log, which is compacted: [`compacted`].
 
 mod check;
-mod compacted;
+pub mod compacted;
 mod producers;
 mod steps;
 mod transactions;
@@ -24,8 +24,8 @@ use std::sync::Arc;
 use protocol::records::Batch;
 use storage::{BoundedDisk, Disk, Log, LogConfig, LogDir};
 
-use crate::disk::{SimDisk, data_dir};
 use crate::{Planted, Violation};
+use sim_disk::{SimDisk, data_dir};
 
 /// What a run did, so that a test can see that it did something.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

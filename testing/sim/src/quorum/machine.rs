@@ -12,8 +12,8 @@ use storage::Disk;
 use super::moves::Search;
 use super::{AnyBug, world::Plan};
 use crate::clock::MachineClock;
-use crate::disk::{SimDisk, data_dir};
 use crate::seams::AnyConfig;
+use sim_disk::{SimDisk, data_dir};
 
 /// Short, so that much happens in a short run.
 pub(crate) const TIMING: Timing = Timing {

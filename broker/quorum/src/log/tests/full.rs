@@ -7,7 +7,7 @@ use super::*;
 fn a_log_that_cannot_be_compacted_goes_on() {
     let (mut snapshots, mut logs) = (0, 0);
     for room in (0..6000).step_by(200) {
-        let disk = sim::SimDisk::new(1);
+        let disk = sim_disk::SimDisk::new(1);
         disk.create_dir(Path::new("data")).unwrap();
         let open = |compact_from| {
             let shared: Arc<dyn Disk> = Arc::new(disk.clone());
@@ -45,7 +45,7 @@ fn a_log_that_cannot_be_compacted_goes_on() {
 #[test]
 fn a_folder_that_cannot_be_synced_hides_nothing_that_was_appended() {
     for (synced, goes_on) in [(0, true), (1, false)] {
-        let disk = sim::SimDisk::new(1);
+        let disk = sim_disk::SimDisk::new(1);
         disk.create_dir(Path::new("data")).unwrap();
         let open = |compact_from| {
             let shared: Arc<dyn Disk> = Arc::new(disk.clone());

@@ -9,7 +9,7 @@ const SECTOR_BYTES: usize = 512;
 /// A log of several writes: how many records each frame has, write by write.
 #[derive(Debug)]
 struct Written {
-    disk: sim::SimDisk,
+    disk: sim_disk::SimDisk,
     bytes: Vec<u8>,
     /// Where the last write begins, and the offset there.
     last: (usize, u64),
@@ -18,13 +18,13 @@ struct Written {
 const DIR: &str = "/data";
 const FILE: &str = "/data/00000000000000000000.log";
 
-fn open(disk: &sim::SimDisk) -> Result<(MetadataLog, Recovery), LogError> {
+fn open(disk: &sim_disk::SimDisk) -> Result<(MetadataLog, Recovery), LogError> {
     let opened = MetadataLog::open(Arc::new(disk.clone()), Path::new(DIR));
     opened.map(|(log, _, recovery)| (log, recovery))
 }
 
 fn write(writes: &[Vec<u8>]) -> Written {
-    let disk = sim::SimDisk::new(1);
+    let disk = sim_disk::SimDisk::new(1);
     let (mut log, _) = open(&disk).unwrap();
     let mut last = (0, 0);
     for (n, frames) in writes.iter().enumerate() {
@@ -43,7 +43,7 @@ fn records_of(of: i64, count: u8) -> Vec<MetadataRecord> {
         .collect()
 }
 
-fn content(disk: &sim::SimDisk) -> Vec<u8> {
+fn content(disk: &sim_disk::SimDisk) -> Vec<u8> {
     disk.read_file(Path::new(FILE)).unwrap().unwrap().to_vec()
 }
 
@@ -176,7 +176,7 @@ fn a_log_of_an_older_version_opens_and_is_cut_only_at_its_end() {
 /// The system takes for written what it could not write, and any of the frames may have been of that write.
 #[test]
 fn what_an_older_version_could_not_sync_is_written_again() {
-    let disk = sim::SimDisk::new(1);
+    let disk = sim_disk::SimDisk::new(1);
     open(&disk).unwrap();
     let file = disk.open(Path::new(FILE), OpenMode::Write).unwrap();
     file.write_at(&mut [IoSlice::new(&of_an_older_version().0)], 0).unwrap();

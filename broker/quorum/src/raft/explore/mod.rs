@@ -57,8 +57,6 @@ mod heal;
 mod replica;
 mod scopes;
 mod step;
-#[cfg(test)]
-mod tests;
 mod timeless;
 mod world;
 

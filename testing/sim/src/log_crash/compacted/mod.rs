@@ -10,7 +10,7 @@ use storage::log::{CompactionRules, KeyOffsets};
 use storage::{Log, LogDir};
 
 use super::{Report, open};
-use crate::disk::SimDisk;
+use sim_disk::SimDisk;
 
 const RULES: CompactionRules = CompactionRules {
     min_dirty_ratio: 0.0,
@@ -50,7 +50,7 @@ struct Run {
 }
 
 /// Runs it for so many steps, and adds to the report what was done.
-pub(super) fn run(seed: u64, steps: u32, report: &mut Report) -> Result<(), (u32, String)> {
+pub fn run(seed: u64, steps: u32, report: &mut Report) -> Result<(), (u32, String)> {
     let mut run = Run::new(seed, *report).map_err(|what| (0, what))?;
     for step in 0..steps {
         run.step().map_err(|what| (step, what))?;
@@ -205,20 +205,5 @@ impl Run {
         self.written.truncate(end as usize);
         self.durable = self.log.recovery_point().min(end);
         self.check()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn ended_transactions_stay_ended() {
-        let mut report = Report::default();
-        for seed in 0..50 {
-            let result = run(seed, 200, &mut report);
-            assert_eq!(result, Ok(()), "seed {seed}");
-        }
-        assert!(report.compactions > 100 && report.interruptions > 100, "{report:?}");
     }
 }

@@ -1,5 +1,7 @@
-use super::*;
-use crate::raft::Planted;
+//! Exhaustive searches over the orders of events in small quorums.
+
+use ::quorum::raft::Planted;
+use ::quorum::raft::explore::{explore, for_bug, small};
 
 #[test]
 fn nothing_breaks_in_small_clusters() {

@@ -1,7 +1,8 @@
-//! Fixed seeds of every scenario. More of them: `cargo run --release -p sim -- --seeds N`.
+//! Fixed seeds of every scenario. More of them: `cargo xtask sim --seeds N`.
 
 mod cluster;
 mod connect;
+mod explore;
 mod faults;
 mod lives;
 mod quorum;
@@ -85,4 +86,13 @@ fn a_seed_gives_the_same_run_again() {
     for seed in 0..5 {
         assert_eq!(log_crash::run(seed, STEPS, None), log_crash::run(seed, STEPS, None));
     }
+}
+
+#[test]
+fn ended_transactions_stay_ended() {
+    let mut report = log_crash::Report::default();
+    for seed in 0..50 {
+        assert_eq!(log_crash::compacted::run(seed, 200, &mut report), Ok(()), "seed {seed}");
+    }
+    assert!(report.compactions > 100 && report.interruptions > 100, "{report:?}");
 }

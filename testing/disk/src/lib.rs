@@ -187,7 +187,7 @@ impl Disk for SimDisk {
     }
 }
 
-/// Where scenarios keep their data.
-pub(crate) fn data_dir() -> PathBuf {
+/// Returns the directory in which scenarios keep their data.
+pub fn data_dir() -> PathBuf {
     PathBuf::from("/data")
 }
