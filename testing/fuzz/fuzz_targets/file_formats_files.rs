@@ -1,7 +1,7 @@
 //! Any bytes as a file of each format. Begin with a few small files of Avro, Parquet and gzipped JSON as the corpus.
 #![no_main]
 
-#[path = "../../tests/it/parsers.rs"]
+#[path = "../../../connect/file-formats/tests/it/parsers.rs"]
 mod parsers;
 
 // The fuzzer's hook would abort at the panics of the crate `parquet`, which the reader catches. Any other panic is still a finding.

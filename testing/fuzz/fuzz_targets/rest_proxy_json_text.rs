@@ -1,10 +1,10 @@
 //! Any bytes as a stream of records, and as the JSON of a key.
 #![no_main]
 
-#[path = "../../src/json_text/checks.rs"]
+#[path = "../../../services/rest-proxy/src/json_text/checks.rs"]
 mod checks;
 #[allow(dead_code, reason = "the proxy calls the rest")]
-#[path = "../../src/json_text/mod.rs"]
+#[path = "../../../services/rest-proxy/src/json_text/mod.rs"]
 mod json_text;
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| checks::any_bytes(data));

@@ -2,7 +2,7 @@
 #![no_main]
 
 #[allow(dead_code, reason = "other targets call the rest")]
-#[path = "../../tests/it/parsers.rs"]
+#[path = "../../../common/security/tests/it/parsers.rs"]
 mod parsers;
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {

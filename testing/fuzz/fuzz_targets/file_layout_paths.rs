@@ -3,7 +3,7 @@
 
 use connect_file_layout::{Layout, escape, unescape};
 
-#[path = "../../src/tests/parsers.rs"]
+#[path = "../../../connect/file-layout/src/tests/parsers.rs"]
 mod parsers;
 
 libfuzzer_sys::fuzz_target!(|text: &str| {
