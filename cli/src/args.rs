@@ -8,24 +8,34 @@ use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum};
 
 use crate::commands::{
     app, broker, completions, connect, connect_distributed, connect_standalone, consume, file,
-    group, http, operator, plan, produce, registry, rest, streams, topic, up, verify,
+    group, http, init, man, operator, plan, produce, registry, rest, streams, topic, up, verify,
 };
+
+const VERSION: &str = concat!(
+    env!("CARGO_PKG_VERSION"),
+    " (commit ",
+    env!("BUILD_COMMIT"),
+    ", features: ",
+    env!("BUILD_FEATURES"),
+    ")"
+);
 
 const EXAMPLES: &str = "\
 Examples:
-  vltava up -f examples/wordcount          run a pipeline from YAML on this machine
-  vltava up                                an empty platform: Kafka on 9092, Connect on 8083
-  vltava plan -f examples/wordcount        what those files would change on a running cluster
-  vltava topic create lines -p 3           make a topic
-  echo 'a:1' | vltava produce lines -k :   write records, one a line
-  vltava consume lines --from-beginning    read them
-  vltava app test examples/wordcount/app.yaml
+  vltava init demo                         write an example pipeline
+  vltava up -f demo                        run it on this machine
+  vltava app test demo/app.yaml            run the tests of its Streams app
+  vltava plan -f demo                      preview its changes to a running cluster
+  vltava up                                start an empty platform: Kafka on 9092, Connect on 8083
+  vltava topic create lines -p 3           create a topic
+  echo 'a:1' | vltava produce lines -k :   write one record per line
+  vltava consume lines --from-beginning    read the records
 
-Exit codes: 0 done, 1 failed (one sentence on standard error says why), 2 wrong usage.";
+Exit codes: 0 success, 1 failure (the cause is on standard error), 2 invalid usage.";
 
 /// A Kafka-compatible streaming platform in one binary: broker, Connect, Streams and operator
 #[derive(Debug, Parser)]
-#[command(name = "vltava", version, after_help = EXAMPLES, max_term_width = 100)]
+#[command(name = "vltava", version = VERSION, after_help = EXAMPLES, max_term_width = 100)]
 pub(crate) struct Cli {
     #[command(subcommand)]
     pub(crate) command: Command,
@@ -56,6 +66,7 @@ pub(crate) enum LogFormat {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
+    Init(init::InitArgs),
     Up(up::UpArgs),
     Plan(plan::PlanArgs),
     Topic(topic::TopicArgs),
@@ -75,6 +86,7 @@ pub(crate) enum Command {
     File(file::FileArgs),
     Http(http::HttpArgs),
     Completions(completions::CompletionsArgs),
+    Man(man::ManArgs),
 }
 
 impl Command {

@@ -2,17 +2,27 @@
 
 use connect::plugins::Plugins;
 
-/// Why a build without the feature `registry` runs none.
+/// Builds the error message for a component whose feature is disabled.
+#[cfg(not(all(feature = "kubernetes", feature = "registry", feature = "rest")))]
+macro_rules! not_built {
+    ($component:literal, $feature:literal) => {
+        concat!(
+            "this build has no ",
+            $component,
+            "; add it with `",
+            env!("BUILD_COMMAND"),
+            $feature,
+            "`, or install with `--features full`"
+        )
+    };
+}
+
 #[cfg(not(feature = "registry"))]
-pub(crate) const NO_REGISTRY: &str = "this build has no schema registry; add it with `cargo build --release -p vltava --features registry`, or use the image";
-
-/// Why a build without the feature `rest` runs no REST proxy.
+pub(crate) const NO_REGISTRY: &str = not_built!("schema registry", "registry");
 #[cfg(not(feature = "rest"))]
-pub(crate) const NO_REST: &str = "this build has no REST proxy; add it with `cargo build --release -p vltava --features rest`, or use the image";
-
-/// The error of a build without the feature `kubernetes`.
+pub(crate) const NO_REST: &str = not_built!("REST proxy", "rest");
 #[cfg(not(feature = "kubernetes"))]
-pub(crate) const NO_KUBERNETES: &str = "this build has no Kubernetes support";
+pub(crate) const NO_KUBERNETES: &str = not_built!("Kubernetes support", "kubernetes");
 
 /// The formats of StreamsApps that use a schema registry.
 #[cfg(feature = "registry")]
@@ -98,7 +108,7 @@ pub(crate) fn all() -> Plugins {
     for (feature, classes) in OPTIONAL {
         for class in classes {
             if built.iter().all(|plugin| plugin.class() != *class) {
-                plugins.add_missing(class, feature);
+                plugins.add_missing_with_command(class, [env!("BUILD_COMMAND"), feature].concat());
             }
         }
     }

@@ -51,6 +51,10 @@ impl FailPoints {
 
     /// Ends the process if fail points are on and it has not ended here before. `step` is a word such as `retire`.
     pub(crate) fn reach(&self, step: &str, moment: Moment) {
+        // Only test builds have debug assertions; all others compile the fail points out.
+        if !cfg!(debug_assertions) {
+            return;
+        }
         let Some(folder) = &self.folder else { return };
         let point = format!("{step}-{}", moment.as_str());
         if !is_due(folder, &point) {

@@ -11,6 +11,8 @@ pub(crate) mod consume;
 pub(crate) mod file;
 pub(crate) mod group;
 pub(crate) mod http;
+pub(crate) mod init;
+pub(crate) mod man;
 pub(crate) mod operator;
 pub(crate) mod plan;
 pub(crate) mod produce;
@@ -32,6 +34,7 @@ use crate::console::Console;
 /// One clear sentence; the process then ends with exit code 1.
 pub(crate) async fn run(command: Command, console: &Console) -> anyhow::Result<ExitCode> {
     match command {
+        Command::Init(args) => init::run(&args),
         Command::Up(args) => up::run(args, console).await,
         Command::Plan(args) => plan::run(args).await,
         Command::Topic(args) => topic::run(args).await,
@@ -51,5 +54,6 @@ pub(crate) async fn run(command: Command, console: &Console) -> anyhow::Result<E
         Command::File(args) => file::run(&args),
         Command::Http(args) => http::run(args).await,
         Command::Completions(args) => completions::run(&args),
+        Command::Man(args) => man::run(&args),
     }
 }

@@ -12,7 +12,7 @@ fn it_runs_or_is_refused_with_the_command_that_adds_it() {
     let (code, text) = if cfg!(feature = "registry") {
         (0, "SchemaRegistry/demo Ready: REST at http://127.0.0.1:")
     } else {
-        (1, "cargo build --release -p vltava --features registry")
+        (1, "--bin vltava --features registry`")
     };
     assert_eq!(output.status.code(), Some(code), "{said}");
     assert!(said.contains(text), "{said}");

@@ -19,10 +19,10 @@ impl Plugins {
     pub(crate) fn how_to_get(&self, name: &str) -> Option<String> {
         let kinds = [PluginKind::Source, PluginKind::Converter];
         let is_named = |class: &str| kinds.iter().any(|kind| answers_to(class, *kind, name));
-        let (class, feature) = self.missing.iter().find(|(class, _)| is_named(class))?;
+        let (class, command) = self.missing.iter().find(|(class, _)| is_named(class))?;
         Some(format!(
-            "This build does not have {class}. Add it with `cargo build --release -p vltava --features {feature}`, \
-             or use the image."
+            "This build does not have {class}. Add it with `{command}`, \
+             or install with `--features full`."
         ))
     }
 

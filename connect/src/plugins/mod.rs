@@ -32,8 +32,8 @@ pub struct Plugins {
     transformations: BTreeMap<&'static str, Arc<dyn TransformationPlugin>>,
     predicates: BTreeMap<&'static str, Arc<dyn PredicatePlugin>>,
     providers: BTreeMap<&'static str, Arc<dyn ConfigProviderPlugin>>,
-    /// Classes that another build has, each with the feature that adds it.
-    missing: BTreeMap<&'static str, &'static str>,
+    /// Classes that this build lacks, each with the command that adds it.
+    missing: BTreeMap<&'static str, String>,
     /// Whether the input has an end, after which everything must be written.
     pub(crate) is_input_finished: bool,
 }
@@ -82,6 +82,12 @@ impl Plugins {
 
     /// Says that this build lacks a class which the cargo feature `feature` of the binary adds. Who names it gets that answer.
     pub fn add_missing(&mut self, class: &'static str, feature: &'static str) {
-        self.missing.insert(class, feature);
+        self.add_missing_with_command(class, format!("cargo build --release --features {feature}"));
+    }
+
+    /// Registers a class that this build lacks. The error for a config that names it suggests
+    /// `command`.
+    pub fn add_missing_with_command(&mut self, class: &'static str, command: String) {
+        self.missing.insert(class, command);
     }
 }
