@@ -10,10 +10,15 @@ ARG RUNTIME_IMAGE=gcr.io/distroless/cc-debian12:nonroot
 ARG BINARY=compiled
 
 FROM ${BUILD_IMAGE} AS compiled
+ARG CARGO_ARGUMENTS="--release --package=vltava"
+# Shown by `vltava --version`.
+ARG VLTAVA_COMMIT
 WORKDIR /src
 COPY . .
 RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/src/target \
-    cargo build --locked --release --package vltava --features full && strip --strip-debug -o /vltava target/release/vltava
+    rm -f target/*/vltava && \
+    cargo build --locked --bin=vltava --features=vltava/full $CARGO_ARGUMENTS && \
+    strip -o /vltava target/*/vltava
 # The HDFS sink loads MIT's Kerberos when a connector asks for it.
 RUN mkdir -p /image/usr/lib && mv /vltava /image/ && \
     for name in gssapi_krb5.so.2 krb5.so.3 k5crypto.so.3 krb5support.so.0 com_err.so.2 keyutils.so.1; do \

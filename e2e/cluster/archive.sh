@@ -37,3 +37,31 @@ copy_programs() {
     done || true
   done
 }
+
+# The C runtime, root certificates, and MIT Kerberos for the HDFS sink.
+BASE_PACKAGES=(ca-certificates libc6 libgcc-s1 libcom-err2 libgssapi-krb5-2 libk5crypto3 libkeyutils1 libkrb5-3 libkrb5support0)
+
+# base_files DIR: builds a distroless file system from the packages installed on this machine.
+base_files() {
+  local root=$1 package path
+  mkdir -p "$root"/{etc/ssl/certs,home/nonroot,tmp,var/lib/dpkg/status.d,run}
+  for package in "${BASE_PACKAGES[@]}"; do
+    # Vulnerability scanners read this directory.
+    dpkg-query --status "$package" >"$root/var/lib/dpkg/status.d/$package"
+    install -D -m 644 "/usr/share/doc/$package/copyright" "$root/usr/share/doc/$package/copyright"
+  done
+  dpkg-query --listfiles "${BASE_PACKAGES[@]}" | grep -E '^(/usr)?/lib(64)?/.*\.so(\.|$)' | while read -r path; do
+    mkdir -p "$root$(dirname "$path")"
+    cp -a "$path" "$root$path"
+  done
+  for path in lib lib64; do
+    [ -e "$root/$path" ] || ln -s "usr/$path" "$root/$path"
+  done
+  # Not /etc/ssl/certs, which can include this machine's private authorities.
+  cat /usr/share/ca-certificates/mozilla/*.crt >"$root/etc/ssl/certs/ca-certificates.crt"
+  cp -L /etc/os-release "$root/etc/"
+  printf 'root:x:0:0:root:/:/sbin/nologin\nnonroot:x:65532:65532:nonroot:/home/nonroot:/sbin/nologin\n' >"$root/etc/passwd"
+  printf 'root:x:0:\nnonroot:x:65532:\n' >"$root/etc/group"
+  printf 'hosts: files dns\n' >"$root/etc/nsswitch.conf"
+  chmod 1777 "$root/tmp"
+}

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds our image and loads it into the nodes of $CLUSTER_NAME.
-#   load.sh BINARY    prints the image's name on standard output
+#   load.sh BINARY CARGO_ARGUMENT...    prints the image's name on standard output
 # Where no registry can be reached, the image is the given binary on a base made from this system's own
 # packages (so that its glibc is the one that the binary was linked with); elsewhere the Dockerfile
 # builds all of it and the binary is not used.
@@ -14,29 +14,14 @@ root=$(cd "$HERE/../.." && pwd)
 context=$(mktemp -d "$CLUSTER_CACHE/context.XXXXXX")
 trap 'rm -rf "$context"' EXIT
 
-# What gcr.io/distroless/cc-debian12:nonroot holds of use to us: glibc, libgcc, certificates, a user.
 base_image() {
-  local name folder package
-  name=localhost/vltava-base:$(dpkg-query --show --showformat '${Package}${Version}' libc6 libgcc-s1 ca-certificates |
-    cat - "$HERE/load.sh" | sha256sum | cut -c1-16)
+  local name
+  name=localhost/vltava-base:$(dpkg-query --show --showformat '${Package}${Version}' "${BASE_PACKAGES[@]}" |
+    cat - "$HERE/archive.sh" | sha256sum | cut -c1-16)
   echo "$name"
   docker image inspect "$name" >/dev/null 2>&1 && return
-  folder=$context/base
-  mkdir -p "$folder"/{etc/ssl/certs,home/nonroot,tmp,var,run}
-  for package in libc6 libgcc-s1; do
-    # Files of the installed packages, libraries only.
-    dpkg-query --listfiles "$package" | grep -E '^(/usr)?/lib(64)?/.*\.so(\.|$)' | while read -r path; do
-      [ -d "$path" ] && continue
-      mkdir -p "$folder$(dirname "$path")"
-      cp -a "$path" "$folder$path"
-    done
-  done
-  cp -L /etc/ssl/certs/ca-certificates.crt "$folder/etc/ssl/certs/"
-  printf 'root:x:0:0:root:/:/sbin/nologin\nnonroot:x:65532:65532:nonroot:/home/nonroot:/sbin/nologin\n' >"$folder/etc/passwd"
-  printf 'root:x:0:\nnonroot:x:65532:\n' >"$folder/etc/group"
-  printf 'hosts: files dns\n' >"$folder/etc/nsswitch.conf"
-  chmod 1777 "$folder/tmp"
-  image_archive "$context/base.tar" "$name" "$folder" '{"User": "65532:65532", "WorkingDir": "/home/nonroot"}'
+  base_files "$context/base"
+  image_archive "$context/base.tar" "$name" "$context/base" '{"User": "65532:65532", "WorkingDir": "/home/nonroot"}'
   docker load --quiet --input "$context/base.tar" >&2
 }
 
@@ -49,7 +34,7 @@ if own_docker; then
     --build-arg BINARY=prebuilt --build-arg RUNTIME_IMAGE="$base" "$context/binary" >&2
 else
   image=localhost/vltava:$(git -C "$root" rev-parse --short=12 HEAD)
-  docker build --tag "$image" "$root" >&2
+  docker build --tag "$image" --build-arg CARGO_ARGUMENTS="${*:2}" "$root" >&2
 fi
 say "image $image: $(docker image inspect --format '{{.Size}}' "$image") bytes"
 # The chart asks for this name when it is given none.

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::{Result, bail};
 
-use crate::dist;
+use crate::binary::Build;
 use crate::packages::{self, Need};
 use crate::peers;
 use crate::process::{cargo, command, run};
@@ -91,7 +91,7 @@ fn build(args: &Args) -> Result<()> {
 
 pub(crate) fn run_bench(args: &Args) -> Result<()> {
     let kafka = peers::kafka::install()?;
-    let vltava = dist::binary()?;
+    let vltava = Build::Release.binary()?;
     build(args)?;
     if args.runs == Some(0) {
         bail!("--runs 0 measures nothing");

@@ -28,9 +28,7 @@ pub(crate) fn run(check: bool) -> Result<()> {
     match helm()? {
         Some(helm) => rendered(&helm, &chart),
         None => {
-            println!(
-                "helm is not at hand: the chart was not rendered (`cargo xtask cluster up` brings helm)"
-            );
+            println!("helm is not installed, so the chart was not rendered");
             Ok(())
         }
     }
@@ -46,7 +44,7 @@ fn template(yaml: &str) -> Result<String> {
 }
 
 /// Helm on the PATH, or the one that the cluster scripts have built.
-fn helm() -> Result<Option<PathBuf>> {
+pub(crate) fn helm() -> Result<Option<PathBuf>> {
     let built = workspace::cache_dir()?.join("cluster/bin/helm");
     let candidates = [PathBuf::from("helm"), built];
     Ok(candidates

@@ -7,15 +7,16 @@ use std::process::Command as Process;
 
 use anyhow::{Context, Result};
 
+use crate::binary::Build;
 use crate::packages::{self, Need};
 use crate::process::{self, command, output};
-use crate::{dist, workspace};
+use crate::workspace;
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum Command {
     /// Create the cluster (about half a minute; longer the first time)
     Up(Name),
-    /// Build our image and load it into the cluster's nodes
+    /// Build an unoptimised image and load it into the cluster's nodes
     Load(Name),
     /// Remove the cluster
     Down(Name),
@@ -42,7 +43,7 @@ pub(crate) fn run(command: &Command) -> Result<()> {
             Ok(())
         }
         Command::Load(Name { name }) => {
-            let image = Cluster::named(name)?.load()?;
+            let image = Cluster::named(name)?.load(Build::Test, &Build::Test.binary()?)?;
             let (repository, tag) = image.rsplit_once(':').context("the image has no tag")?;
             println!(
                 "\nloaded; to install the operator with it:\n  helm upgrade --install vltava charts/vltava --namespace vltava-system --create-namespace --set image.repository={repository} --set image.tag={tag}"
@@ -108,12 +109,12 @@ impl Cluster {
     }
 
     /// Builds the image and loads it into every node; gives the image's name.
-    pub(crate) fn load(&self) -> Result<String> {
-        let binary = dist::binary()?;
+    pub(crate) fn load(&self, build: Build, binary: &Path) -> Result<String> {
         // The script tells its progress on standard error; standard output is the image's name.
         let output = self
             .script("load.sh")
-            .arg(&binary)
+            .arg(binary)
+            .args(build.arguments())
             .stderr(std::process::Stdio::inherit())
             .output()
             .context("cannot start load.sh")?;

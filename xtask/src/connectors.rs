@@ -2,8 +2,9 @@
 
 use anyhow::Result;
 
+use crate::binary::Build;
 use crate::packages::{self, Need};
-use crate::{dist, peers, process};
+use crate::{peers, process};
 
 pub(crate) const NEEDS: &[Need] = &[
     Need::debian("pg_ctlcluster", "postgresql", "change data capture"),
@@ -12,7 +13,8 @@ pub(crate) const NEEDS: &[Need] = &[
     Need::debian("curl", "curl", "Connect's REST API"),
     Need::debian("javac", "default-jdk-headless", "servers that are written in Java"),
     Need::debian("mvn", "maven", "fetching those servers"),
-    Need::elsewhere("micromamba", "servers from conda-forge"),
+    Need::debian("python3", "python3", "Confluent's serializers"),
+    packages::MICROMAMBA,
 ];
 
 const HDFS_NEEDS: &[Need] = &[
@@ -35,25 +37,25 @@ pub(crate) struct Args {
 
 /// What `cargo xtask test` runs.
 pub(crate) fn run_light() -> Result<()> {
-    test(&Args { filters: LIGHT.map(str::to_owned).into(), skip: vec!["large::".to_owned()] })
+    test(
+        Build::Test,
+        &Args { filters: LIGHT.map(str::to_owned).into(), skip: vec!["large::".to_owned()] },
+    )
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
     packages::ensure(HDFS_NEEDS)?;
-    test(args)
+    test(Build::Release, args)
 }
 
-fn test(args: &Args) -> Result<()> {
+fn test(build: Build, args: &Args) -> Result<()> {
     packages::ensure(NEEDS)?;
-    let (kafka, vltava) = (peers::kafka::install()?, dist::binary()?);
-    // Of the whole workspace, so that the dependencies are those that the unit tests have built.
+    let (kafka, vltava) = (peers::kafka::install()?, build.binary()?);
     process::run(
-        process::cargo()
-            .args(["test", "--locked", "--workspace", "--features", "servers", "--test", "servers"])
-            .args(["--no-fail-fast", "--", "--test-threads=2", "--nocapture"])
+        process::suite("servers", &[])
+            .args(["--test-threads=2", "--nocapture"])
             .args(&args.filters)
             .args(args.skip.iter().map(|part| format!("--skip={part}")))
-            .env("RUST_LIB_BACKTRACE", "0")
             .env("KAFKA_CLASSPATH", kafka.classpath())
             .env("VLTAVA", vltava),
     )

@@ -1,9 +1,11 @@
 //! `cargo xtask faults`: real brokers under faults, into docs/concepts/failure-modes.md. The short set is a stage of `test`.
 
+use std::ffi::OsStr;
 use std::path::PathBuf;
 
 use anyhow::Result;
 
+use crate::binary::Build;
 use crate::packages::{self, Need};
 use crate::peers;
 use crate::process::{cargo, command, run};
@@ -81,17 +83,16 @@ pub(crate) fn run_faults(args: &Args) -> Result<()> {
 }
 
 /// Builds the broker and the harness, and runs it with these arguments.
-pub(crate) fn harness(arguments: &[String]) -> Result<()> {
+pub(crate) fn harness(arguments: &[impl AsRef<OsStr>]) -> Result<()> {
     let kafka = peers::kafka::install()?;
     let python = peers::python::install_librdkafka()?;
-    // With the workspace's examples, the libraries have the features with which the unit tests have built them.
-    let targets = ["--workspace", "--examples", "--bin", "vltava", "--bin", "faults"];
-    run(cargo().args(["build", "--locked"]).args(targets))?;
+    let vltava = Build::Test.binary()?;
+    run(cargo().args(["build", "--locked", "--bin=faults"]).args(Build::Test.arguments()))?;
     let built = workspace::target_dir().join("debug");
     run(command(built.join("faults"))
         .arg("run")
         .arg("--vltava")
-        .arg(built.join("vltava"))
+        .arg(vltava)
         .args(["--kafka-classpath", &kafka.classpath()])
         .arg("--python")
         .arg(python)

@@ -3,14 +3,18 @@
 
 use anyhow::{Context, Result};
 
-use crate::{chart, codegen, crds, docs};
+use crate::{chart, codegen, crds, reference};
 
 /// A generator: its name on the command line, and the function that runs it.
 type Generator = (&'static str, fn(check: bool) -> Result<()>);
 
 /// Every generator, in the order in which they run (later ones may read what earlier ones wrote).
-const GENERATORS: &[Generator] =
-    &[("codegen", codegen::run), ("crds", crds::run), ("chart", chart::run), ("docs", docs::run)];
+const GENERATORS: &[Generator] = &[
+    ("codegen", codegen::run),
+    ("crds", crds::run),
+    ("chart", chart::run),
+    ("docs", reference::run),
+];
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -22,7 +26,7 @@ pub(crate) struct Args {
 pub(crate) fn run(args: &Args) -> Result<()> {
     for (name, generate) in GENERATORS {
         generate(args.check).with_context(|| {
-            format!("generated files of `{name}`: run `cargo xtask {name}` and commit the result")
+            format!("generated files of `{name}`: run `cargo xtask generate` and commit the result")
         })?;
     }
     Ok(())

@@ -4,12 +4,13 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
 
+use crate::binary::Build;
 use crate::cluster::{self, Cluster};
 use crate::packages::Need;
-use crate::{dist, packages, process, workspace};
+use crate::{packages, process, workspace};
 
 /// Environment variable with the file to which each scenario adds its line.
 const TABLE_VARIABLE: &str = "VLTAVA_SCENARIOS";
@@ -32,7 +33,7 @@ pub(crate) struct Args {
 
 /// Which scenarios run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum Set {
+pub(crate) enum Set {
     /// Those of `cargo xtask test`
     Short,
     /// All of them, at full length
@@ -53,10 +54,8 @@ const SCENARIOS: [&str; 9] = [
 ];
 
 /// The programs that only the long set needs.
-const LONG_NEEDS: &[Need] = &[
-    Need::debian("curl", "curl", "the object store of examples/lake"),
-    Need::elsewhere("micromamba", "SeaweedFS and DuckDB for examples/lake"),
-];
+const LONG_NEEDS: &[Need] =
+    &[Need::debian("curl", "curl", "the object store of examples/lake"), packages::MICROMAMBA];
 
 /// The programs that the cluster and the tests on it need.
 pub(crate) fn needs() -> Vec<Need> {
@@ -72,49 +71,72 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     if args.set == Set::Long {
         packages::ensure(LONG_NEEDS)?;
     }
-    let cluster = Cluster::named(&args.name)?;
-    let result = test(&cluster, args);
-    if args.keep_cluster {
-        return result;
+    let only = args.only.as_deref().map_or(SCENARIOS.to_vec(), |only| vec![only]);
+    Session::new(&args.name, args.set, args.keep_cluster).test(&only)
+}
+
+/// A kind cluster that is created for the first test and removed on drop.
+#[derive(Debug)]
+pub(crate) struct Session {
+    name: String,
+    set: Set,
+    keep: bool,
+    cluster: Option<Cluster>,
+    /// The environment of the tests; empty until the image is loaded.
+    environment: Vec<(&'static str, OsString)>,
+}
+
+impl Session {
+    pub(crate) fn new(name: &str, set: Set, keep: bool) -> Self {
+        Self { name: name.to_owned(), set, keep, cluster: None, environment: Vec::new() }
     }
-    result.and(cluster.down())
-}
 
-fn test(cluster: &Cluster, args: &Args) -> Result<()> {
-    cluster.up()?;
-    let image = cluster.load()?;
-    let only: Vec<&str> = args.only.as_deref().map_or(SCENARIOS.to_vec(), |only| vec![only]);
-    e2e(args.set == Set::Long, &only, &cluster.environment(&image)?)
-}
-
-/// Runs the tests on Kubernetes, those whose names have one of `only` in them or else all, and shows the table.
-pub(crate) fn e2e(long: bool, only: &[&str], environment: &[(&str, OsString)]) -> Result<()> {
-    let table = Table::fresh()?;
-    let features = if long { "kubernetes,kubernetes-long" } else { "kubernetes" };
-    let binary = dist::binary()?;
-    let tests = || {
-        let mut command = process::cargo();
-        command
-            .args(["test", "--locked", "--package", "e2e", "--test", "kubernetes"])
-            .args(["--features", features, "--", "--test-threads=1", "--nocapture"])
-            .args(only)
-            // What an error says is enough; where it was made is noise.
-            .env("RUST_LIB_BACKTRACE", "0")
-            .env(TABLE_VARIABLE, &table.0)
-            .env("VLTAVA", &binary)
-            .envs(environment.iter().map(|(name, value)| (name, value)));
-        command
-    };
-    let result = process::run(&mut tests());
-    println!("{}", table.text()?);
-    result?;
-    // Tests without load write no line.
-    if table.is_empty()? && !process::output(tests().arg("--list"))?.contains(": test") {
-        bail!(
-            "no test's name has one of {only:?} in it, see docs/guides/operate/kubernetes-faults.md"
+    /// Runs the tests that `filters` select and prints the results of their load generators.
+    pub(crate) fn test(&mut self, filters: &[&str]) -> Result<()> {
+        let (build, features): (_, &[_]) = match self.set {
+            Set::Short => (Build::Test, &[]),
+            Set::Long => (Build::ReleaseWithFailPoints, &["e2e/kubernetes-long"]),
+        };
+        let listed =
+            process::output(process::suite("kubernetes", features).args(filters).arg("--list"))?;
+        ensure!(listed.contains(": test"), "no test matches {filters:?}");
+        if self.environment.is_empty() {
+            let binary = build.binary()?;
+            let cluster = self.cluster.insert(Cluster::named(&self.name)?);
+            cluster.up()?;
+            self.environment = cluster.environment(&cluster.load(build, &binary)?)?;
+            self.environment.push(("VLTAVA", binary.into()));
+        }
+        let table = Table::fresh()?;
+        let result = process::run(
+            process::suite("kubernetes", features)
+                .args(["--test-threads=1", "--nocapture"])
+                .args(filters)
+                .env(TABLE_VARIABLE, &table.0)
+                .envs(self.environment.clone()),
         );
+        if !table.is_empty()? {
+            println!("{}", table.text()?);
+        }
+        result
     }
-    Ok(())
+
+    /// Removes the cluster, if it was created and is not to be kept.
+    pub(crate) fn close(&mut self) {
+        let Some(cluster) = self.cluster.take() else { return };
+        self.environment.clear();
+        if self.keep {
+            println!("remove the cluster with `cargo xtask cluster down --name {}`", self.name);
+        } else if let Err(error) = cluster.down() {
+            eprintln!("warning: {error:#}");
+        }
+    }
+}
+
+impl Drop for Session {
+    fn drop(&mut self) {
+        self.close();
+    }
 }
 
 /// The file in which lines come together, one a scenario, columns apart by tabs.

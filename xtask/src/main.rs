@@ -1,11 +1,10 @@
-//! `cargo xtask …`: everything the project does to itself. One module a command; what several need
-//! lies in [`workspace`], [`process`], [`packages`] and [`tools`].
+//! `cargo xtask`: builds, tests and packages Vltava. Each command has one module.
 //!
-//! Nothing is installed into the clone: tools, images and the Kubernetes binaries are kept by content
-//! under [`workspace::cache_dir`], so that a second run is quick and a new clone starts warm.
+//! Tools, servers and images are cached in [`workspace::cache_dir`], outside the checkout.
 #![allow(clippy::print_stdout)] // a command line tool prints
 
 mod bench;
+mod binary;
 mod chart;
 mod cluster;
 mod codegen;
@@ -19,10 +18,10 @@ mod kubernetes;
 mod packages;
 mod peers;
 mod process;
+mod reference;
 mod registry;
 mod sim;
 mod test;
-mod tools;
 mod workspace;
 
 use anyhow::Result;
@@ -43,8 +42,10 @@ enum Command {
     Generate(generated::Args),
     /// Write the custom resource definitions in crds/
     Crds(generated::Args),
-    /// Write the reference pages in docs/reference
-    Docs(generated::Args),
+    /// Build the manual as a searchable site in target/site
+    Docs,
+    /// Build the release artifacts in target/dist
+    Dist(dist::Args),
     /// Measure against Apache Kafka, side by side, into docs/performance.md
     Bench(bench::Args),
     /// Hurt real brokers under load and judge what their clients saw, into docs/concepts/failure-modes.md
@@ -62,10 +63,8 @@ enum Command {
     Cluster(cluster::Command),
     /// Hurt clusters of brokers on a real Kubernetes under load, and show what their clients saw
     Kubernetes(kubernetes::Args),
-    /// Install what is needed and run every test, stage by stage
+    /// Run the tests that need only Rust and a C compiler; --all runs the rest too
     Test(test::Args),
-    /// The same as `test`: what continuous integration runs
-    Ci(test::Args),
 }
 
 fn main() -> Result<()> {
@@ -73,7 +72,8 @@ fn main() -> Result<()> {
         Command::Codegen(args) => codegen::run(args.check),
         Command::Generate(args) => generated::run(&args),
         Command::Crds(args) => crds::run(args.check),
-        Command::Docs(args) => docs::run(args.check),
+        Command::Docs => docs::build(),
+        Command::Dist(args) => dist::run(&args),
         Command::Bench(args) => bench::run_bench(&args),
         Command::Faults(args) => faults::run_faults(&args),
         Command::Sim(args) => sim::run_sim(&args),
@@ -82,6 +82,6 @@ fn main() -> Result<()> {
         Command::Chart(args) => chart::run(args.check),
         Command::Cluster(command) => cluster::run(&command),
         Command::Kubernetes(args) => kubernetes::run(&args),
-        Command::Test(args) | Command::Ci(args) => test::run(&args),
+        Command::Test(args) => test::run(&args),
     }
 }

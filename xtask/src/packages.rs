@@ -17,6 +17,8 @@ pub(crate) struct Need {
     pub(crate) why: &'static str,
 }
 
+pub(crate) const MICROMAMBA: Need = Need::elsewhere("micromamba", "programs from conda-forge");
+
 impl Need {
     pub(crate) const fn debian(
         program: &'static str,
@@ -74,7 +76,7 @@ fn describe(missing: &[Need]) -> String {
             text.push_str(&format!(", Debian's package {package}"));
         }
     }
-    text.push_str("\ninstall it, or leave the stage out by `--skip STAGE`");
+    text.push_str("\ninstall it, or skip the stage with `--skip STAGE`");
     text
 }
 

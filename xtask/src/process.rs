@@ -29,6 +29,23 @@ pub(crate) fn cargo() -> Command {
     cargo
 }
 
+/// Returns [`cargo`] with the target directory of Clippy and rustdoc.
+pub(crate) fn checking_cargo() -> Command {
+    let mut cargo = cargo();
+    cargo.env("CARGO_TARGET_DIR", workspace::check_dir());
+    cargo
+}
+
+/// Returns the command that runs every crate's test target called `name`. Further arguments go to
+/// the test harness.
+pub(crate) fn suite(name: &str, features: &[&str]) -> Command {
+    let mut cargo = cargo();
+    cargo.args(["test", "--locked", "--no-fail-fast", "--test", name]);
+    cargo.args(features.iter().map(|feature| format!("--features={feature}")));
+    cargo.arg("--").env("RUST_LIB_BACKTRACE", "0");
+    cargo
+}
+
 /// Shows the command, runs it with our own output, and fails if it fails.
 pub(crate) fn run(command: &mut Command) -> Result<()> {
     println!("$ {}", shown(command));

@@ -14,9 +14,7 @@ const NEEDS: &[Need] = &[
 pub(crate) fn run() -> Result<()> {
     packages::ensure(NEEDS)?;
     process::run(
-        process::cargo()
-            .args(["test", "--locked", "--package", "registry", "--features", "peers"])
-            .args(["--test", "java"])
+        process::suite("java", &[])
             .env("APICURIO_JAR", peers::apicurio::install()?)
             .env("FLINK_CLASSPATH", peers::flink::install()?)
             .env("LIBRDKAFKA_PYTHON", peers::python::install_serializers()?),

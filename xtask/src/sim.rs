@@ -29,7 +29,8 @@ pub(crate) fn run_sim(args: &Args) -> Result<()> {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let first = args.first.unwrap_or(since.as_secs() * SEEDS_A_SECOND);
     let mut command = cargo();
-    command.args(["run", "--locked", "--quiet", "--release", "--package", "sim", "--"]);
+    command.args(["run", "--locked", "--quiet", "--release", "--package", "sim"]);
+    command.args(["--features=hooks", "--"]);
     command.arg(if args.bugs { "bugs" } else { "all" });
     command.args(["--seeds", &args.seeds.to_string(), "--first", &first.to_string()]);
     if let Some(scenario) = &args.scenario {

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use anyhow::{Context, Result};
 pub(crate) use e2e::install::cache_dir;
 
 /// The root of the clone.
@@ -18,4 +19,28 @@ pub(crate) fn target_dir() -> PathBuf {
         Some(dir) if !dir.is_empty() => root().join(dir),
         _ => root().join("target"),
     }
+}
+
+/// Returns the target directory of Clippy and rustdoc. It is separate so that they do not hold
+/// Cargo's lock while tests run.
+pub(crate) fn check_dir() -> PathBuf {
+    target_dir().join("check")
+}
+
+/// Replaces `dir` with an empty directory.
+pub(crate) fn recreate_dir(dir: &Path) -> Result<()> {
+    if dir.exists() {
+        std::fs::remove_dir_all(dir).with_context(|| format!("cannot remove {}", dir.display()))?;
+    }
+    std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))
+}
+
+/// Returns the sorted names of the entries in `dir`.
+pub(crate) fn file_names(dir: &Path) -> Result<Vec<String>> {
+    let mut names = Vec::new();
+    for entry in std::fs::read_dir(dir).with_context(|| format!("cannot read {}", dir.display()))? {
+        names.push(entry?.file_name().to_string_lossy().into_owned());
+    }
+    names.sort();
+    Ok(names)
 }

@@ -15,20 +15,24 @@ const LAST_LINES: usize = 200;
 /// A program that runs at the lowest priority. If it is dropped before it is done, it is ended with its children.
 #[derive(Debug)]
 pub(super) struct Job {
-    name: &'static str,
+    name: String,
     child: Child,
     log: PathBuf,
 }
 
 impl Job {
-    pub(super) fn start(name: &'static str, mut command: Command) -> Result<Self> {
+    pub(super) fn start(name: &str, mut command: Command) -> Result<Self> {
         let log = workspace::cache_dir()?.join(format!("{name}.log"));
         let file = File::create(&log).with_context(|| format!("cannot write {}", log.display()))?;
         println!("{name} runs in the background, log in {}", log.display());
         command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file);
         // A group of its own, so that its children have its priority and can be ended with it.
         let child = command.process_group(0).spawn();
-        let job = Self { name, child: child.with_context(|| format!("cannot start {name}"))?, log };
+        let job = Self {
+            name: name.to_owned(),
+            child: child.with_context(|| format!("cannot start {name}"))?,
+            log,
+        };
         let group = job.child.id().to_string();
         // Without this it is only in the way.
         process::output(process::command("renice").args(["-n", "19", "-g", &group])).ok();

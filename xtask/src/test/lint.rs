@@ -1,31 +1,35 @@
-//! What a reviewer should not have to look for.
+//! Static checks of the code, the scripts and the dependencies.
 
 use anyhow::Result;
+use e2e::install::conda;
 
-use crate::process::{cargo, command, output, run as sh};
-use crate::{generated, tools};
+use crate::packages::{MICROMAMBA, Need};
+use crate::process::{self, cargo, checking_cargo, command, output};
 
-/// All that a plain `cargo test` leaves out, so that it passes on a machine that has none of what these need.
-const FEATURES: &str = "e2e/laptop,e2e/clients,e2e/connect,e2e/crashes,e2e/kubernetes,e2e/kubernetes-long,vltava/full,peers,servers";
+pub(super) const NEEDS: &[Need] = &[
+    Need::debian("shellcheck", "shellcheck", "checking scripts"),
+    Need::debian("c++", "g++", "libFuzzer"),
+    MICROMAMBA,
+];
 
-pub(crate) fn run() -> Result<()> {
-    sh(cargo().args(["fmt", "--all", "--check"]))?;
-    sh(cargo()
-        .args(["clippy", "--workspace", "--all-targets", "--locked"])
-        .args(["--features", FEATURES])
-        .args(["--", "-D", "warnings"]))?;
-    generated::check()?;
-    scripts()?;
-    // A build fetches what its own platform needs, the licence check reads every platform's packages.
-    sh(cargo().args(["fetch", "--locked"]))?;
-    // The advisory database lies behind a network that a build machine may not reach: not checked here.
-    sh(command(tools::cargo_deny()?)
-        .args(["--workspace", "--all-features", "--offline", "check"])
-        .args(["licenses", "bans", "sources"]))
-}
-
-/// Every shell script that is committed.
-fn scripts() -> Result<()> {
-    let files = output(command("git").args(["ls-files", "*.sh", ".ci/run"]))?;
-    sh(command("shellcheck").args(["--severity", "warning"]).args(files.lines()))
+pub(super) fn run() -> Result<()> {
+    process::run(cargo().args(["fmt", "--all", "--check"]))?;
+    // `--all-targets` omits the suites that have `test = false`.
+    for targets in ["--all-targets", "--test=*"] {
+        let clippy = ["clippy", "--locked", "--keep-going", "--all-features", targets];
+        process::run(checking_cargo().args(clippy).args(["--", "--deny=warnings"]))?;
+    }
+    let scripts = output(command("git").args(["ls-files", "*.sh", ".ci/run"]))?;
+    process::run(command("shellcheck").arg("--severity=warning").args(scripts.lines()))?;
+    // The licence check reads the packages of every platform. Advisories need the internet, so the
+    // hosted workflow checks them.
+    process::run(cargo().args(["fetch", "--locked"]))?;
+    process::run(command(conda("cargo-deny", "0.19.0")?.join("cargo-deny")).args([
+        "--workspace",
+        "--offline",
+        "check",
+        "licenses",
+        "bans",
+        "sources",
+    ]))
 }

@@ -1,235 +1,177 @@
-//! `cargo xtask test`: all tests in stages. It stops at the first stage that fails, and closes with a
-//! table of what ran, how long it took, and what was left out.
+//! `cargo xtask test`: runs the selected stages and prints a summary.
 
+mod affected;
+mod api;
 mod background;
-mod clients;
-mod connect;
-mod faults;
-mod install;
-mod kubernetes;
-mod laptop;
 mod lint;
-mod unit;
+mod stage;
 
-use std::ffi::OsString;
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail};
+use anyhow::{Result, ensure};
 use clap::ValueEnum;
 
 use self::background::Job;
-use crate::{cluster, connectors, dist, process};
+use self::stage::Stage;
+use crate::kubernetes::{Session, Set};
+use crate::{cluster, packages, process};
 
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Default, clap::Args)]
 pub(crate) struct Args {
-    /// Leave a stage out (may be given several times)
-    #[arg(long, value_enum, value_name = "STAGE")]
-    skip: Vec<Stage>,
-
-    /// Run these stages only (may be given several times)
-    #[arg(long, value_enum, value_name = "STAGE", conflicts_with = "skip")]
+    /// Add the extended tier: lints, real databases, peer clients and kind. Installs them on
+    /// Debian, and needs root
+    #[arg(long, group = "selection")]
+    all: bool,
+    /// Run lint, smoke, and the extended stages that changes since their last pass can affect
+    #[arg(long, group = "selection")]
+    affected: bool,
+    /// With --affected, consider the changes since this revision instead
+    #[arg(long, value_name = "REV", requires = "affected")]
+    since: Option<String>,
+    /// Run only these stages
+    #[arg(long, value_name = "STAGE", value_delimiter = ',', group = "selection")]
     only: Vec<Stage>,
-
-    /// Leave the Kubernetes cluster running for a look around afterwards
+    /// Skip these stages
+    #[arg(long, value_name = "STAGE", value_delimiter = ',')]
+    skip: Vec<Stage>,
+    /// Leave the kind cluster running
     #[arg(long)]
-    pub(crate) keep_cluster: bool,
-}
-
-/// The stages in the order in which they run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
-pub(crate) enum Stage {
-    /// Install the programs that the other stages need
-    Install,
-    /// Format, clippy, generated files, licences and sources of dependencies
-    Lint,
-    /// Unit tests, property tests and in-process tests of every crate
-    Unit,
-    /// Three brokers killed, cut off and restarted under load, with a checker; Streams workers too
-    Faults,
-    /// `vltava up` with the examples, a big file, and a kill in the middle
-    Laptop,
-    /// kcat, Kafka's Java console clients and kafka-python against the broker
-    Clients,
-    /// Connect and the schema registry with real databases, serializers and Kafka's own classes
-    Connect,
-    /// Change data capture, the replicator, object stores and the REST proxy against real servers, with faults
-    Connectors,
-    /// Whole clusters from fixed seeds, and the bugs that are planted in them
-    Simulation,
-    /// The operator and the examples on a three-node Kubernetes cluster
-    Kubernetes,
-}
-
-/// How one stage ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Outcome {
-    Passed(Duration),
-    Failed(Duration),
-    Skipped,
-    NotReached,
-}
-
-pub(crate) fn run(args: &Args) -> Result<()> {
-    let mut report = Vec::new();
-    let mut failure = None;
-    let mut background = Background::default();
-    for &stage in Stage::value_variants() {
-        let outcome = if failure.is_some() {
-            Outcome::NotReached
-        } else if !args.wants(stage) {
-            Outcome::Skipped
-        } else {
-            println!("\n=== {} ===", stage.name());
-            let start = Instant::now();
-            match run_stage(stage, args, &mut background) {
-                Ok(()) => Outcome::Passed(start.elapsed()),
-                Err(error) => {
-                    failure = Some((stage, error));
-                    Outcome::Failed(start.elapsed())
-                }
-            }
-        };
-        report.push((stage, outcome));
-    }
-    drop(background);
-    print!("{}", table(&report));
-    if let Some((stage, error)) = failure {
-        println!("{}", totals(&report));
-        bail!("stage `{}` failed: {error:#}", stage.name());
-    }
-    println!("{}", totals(&report));
-    Ok(())
-}
-
-/// What runs beside the stages.
-#[derive(Debug, Default)]
-struct Background {
-    /// Makes Kubernetes' binaries and node image.
-    kubernetes: Option<Job>,
-    /// Builds the binary. A stage that needs it waits for cargo's lock, and shows the errors of a build that has failed.
-    binary: Option<Job>,
-    simulation: Option<Job>,
-}
-
-fn run_stage(stage: Stage, args: &Args, background: &mut Background) -> Result<()> {
-    // Until then the build of the binary uses what the stages leave of the cores.
-    if (Stage::Laptop..=Stage::Simulation).contains(&stage)
-        && args.wants(Stage::Simulation)
-        && background.simulation.is_none()
-    {
-        background.simulation = Some(Job::start("simulation", unit::simulation())?);
-    }
-    match stage {
-        Stage::Install => {
-            install::run(args)?;
-            if args.wants(Stage::Kubernetes) {
-                let prepare = cluster::script("prepare.sh");
-                background.kubernetes = Some(Job::start("cluster-prepare", prepare)?);
-            }
-            if args.wants(Stage::Faults) {
-                background.binary = Some(Job::start("release-build", dist::build())?);
-            }
-            Ok(())
-        }
-        Stage::Lint => lint::run(),
-        Stage::Unit => unit::run(),
-        Stage::Faults => faults::run(),
-        Stage::Laptop => laptop::run(),
-        Stage::Clients => clients::run(),
-        Stage::Connect => connect::run(),
-        Stage::Connectors => connectors::run_light(),
-        Stage::Simulation => background.simulation.take().map_or(Ok(()), Job::wait),
-        Stage::Kubernetes => {
-            background.kubernetes.take().map_or(Ok(()), Job::wait)?;
-            kubernetes::run(args.keep_cluster)
-        }
-    }
-}
-
-/// Runs the e2e tests of one stage, one after the other: they share a machine or a cluster.
-fn e2e(stage: &str, environment: &[(&str, OsString)]) -> Result<()> {
-    process::run(
-        process::cargo()
-            .args(["test", "--locked", "--package", "e2e", "--test", stage, "--features", stage])
-            .args(["--", "--test-threads=1", "--nocapture"])
-            // What an error says is enough; where it was made is noise.
-            .env("RUST_LIB_BACKTRACE", "0")
-            .envs(environment.iter().map(|(name, value)| (name, value))),
-    )
+    keep_cluster: bool,
 }
 
 impl Args {
-    pub(crate) fn wants(&self, stage: Stage) -> bool {
-        if self.only.is_empty() { !self.skip.contains(&stage) } else { self.only.contains(&stage) }
-    }
-}
-
-impl Stage {
-    fn name(self) -> String {
-        format!("{self:?}").to_lowercase()
-    }
-}
-
-fn table(report: &[(Stage, Outcome)]) -> String {
-    let mut text = String::from("\nstage       result        time\n");
-    for (stage, outcome) in report {
-        let (result, time) = match outcome {
-            Outcome::Passed(time) => ("passed", Some(time)),
-            Outcome::Failed(time) => ("FAILED", Some(time)),
-            Outcome::Skipped => ("skipped", None),
-            Outcome::NotReached => ("not reached", None),
+    fn stages(&self) -> Vec<Stage> {
+        let is_selected = |stage: &Stage| match self {
+            Self { all: true, .. } => true,
+            Self { affected: true, .. } => !stage.is_basic(),
+            Self { only, .. } if !only.is_empty() => only.contains(stage),
+            _ => stage.is_basic(),
         };
-        let time = time.map_or_else(String::new, |time| format!("{:5.1} s", time.as_secs_f64()));
-        text.push_str(&format!("{:<11} {result:<11} {time:>8}\n", stage.name()));
+        let stages = Stage::value_variants().iter().copied();
+        stages.filter(is_selected).filter(|stage| !self.skip.contains(stage)).collect()
     }
-    text
 }
 
-/// The closing line, in the form that programs which run tests look for.
-fn totals(report: &[(Stage, Outcome)]) -> String {
-    let count =
-        |wanted: fn(&Outcome) -> bool| report.iter().filter(|(_, outcome)| wanted(outcome)).count();
-    format!(
-        "stages: {} passed, {} failed, {} skipped",
-        count(|outcome| matches!(outcome, Outcome::Passed(_))),
-        count(|outcome| matches!(outcome, Outcome::Failed(_))),
-        count(|outcome| matches!(outcome, Outcome::Skipped | Outcome::NotReached)),
-    )
+#[derive(Debug)]
+enum Outcome {
+    Passed(Duration),
+    Failed(Duration),
+    Skipped(String),
+}
+
+pub(crate) fn run(args: &Args) -> Result<()> {
+    let mut report = BTreeMap::new();
+    let mut stages = args.stages();
+    for &stage in stages.iter().filter(|_| args.affected) {
+        if let Some(base) = affected::unaffected_since(stage, args.since.as_deref()) {
+            report.insert(stage, Outcome::Skipped(format!("unaffected since {base}")));
+        }
+    }
+    stages.retain(|stage| !report.contains_key(stage));
+    packages::ensure(&stages.iter().flat_map(|stage| stage.needs()).collect::<Vec<_>>())?;
+
+    let mut jobs = start_background_stages(&stages)?;
+    let uses_kind = stages.iter().any(|stage| stage.uses_kind());
+    let mut node_image = uses_kind
+        .then(|| Job::start("cluster-prepare", cluster::script("prepare.sh")))
+        .transpose()?;
+    let mut kind = Session::new("vltava-test", Set::Short, args.keep_cluster);
+    let first_commit = affected::clean_head();
+    for (index, &stage) in stages.iter().enumerate() {
+        if matches!(report.get(&Stage::Build), Some(Outcome::Failed(_))) {
+            report.insert(stage, Outcome::Skipped("the build failed".to_owned()));
+            continue;
+        }
+        println!("\n=== [{}/{}] {stage} ===", index + 1, stages.len());
+        if !stage.uses_kind() {
+            kind.close();
+        }
+        let start = Instant::now();
+        let (commit, result) = match jobs.remove(&stage) {
+            Some(job) => (first_commit.clone(), job.wait()),
+            None => {
+                let prepared = node_image.take_if(|_| stage.uses_kind()).map_or(Ok(()), Job::wait);
+                (affected::clean_head(), prepared.and_then(|()| stage.run(&mut kind)))
+            }
+        };
+        if !stage.is_basic() {
+            affected::set_last_pass(stage, commit.as_deref().filter(|_| result.is_ok()))?;
+        }
+        let outcome = match result {
+            Ok(()) => Outcome::Passed(start.elapsed()),
+            Err(error) => {
+                eprintln!("error: {error:#}");
+                Outcome::Failed(start.elapsed())
+            }
+        };
+        print!("{}", row(stage, &outcome));
+        report.insert(stage, outcome);
+    }
+    kind.close();
+    println!("\n{}", summary(&report));
+    let has_failed = report.values().any(|outcome| matches!(outcome, Outcome::Failed(_)));
+    ensure!(!has_failed, "to repeat a failed stage, run `cargo xtask test --only STAGE`");
+    Ok(())
+}
+
+fn start_background_stages(stages: &[Stage]) -> Result<BTreeMap<Stage, Job>> {
+    let mut jobs = BTreeMap::new();
+    if !stages.iter().all(|stage| stage.can_run_in_background()) {
+        for &stage in stages.iter().filter(|stage| stage.can_run_in_background()) {
+            let mut xtask = process::command(std::env::current_exe()?);
+            xtask.args(["test", "--only", &stage.to_string()]);
+            jobs.insert(stage, Job::start(&stage.to_string(), xtask)?);
+        }
+    }
+    Ok(jobs)
+}
+
+fn row(stage: Stage, outcome: &Outcome) -> String {
+    match outcome {
+        Outcome::Passed(time) => format!("{stage:<11} passed  {:>5} s\n", time.as_secs()),
+        Outcome::Failed(time) => format!("{stage:<11} FAILED  {:>5} s\n", time.as_secs()),
+        Outcome::Skipped(reason) => format!("{stage:<11} skipped: {reason}\n"),
+    }
+}
+
+fn summary(report: &BTreeMap<Stage, Outcome>) -> String {
+    let rows: String = report.iter().map(|(&stage, outcome)| row(stage, outcome)).collect();
+    let passed = report.values().filter(|outcome| matches!(outcome, Outcome::Passed(_))).count();
+    let failed = report.values().filter(|outcome| matches!(outcome, Outcome::Failed(_))).count();
+    let skipped = report.len() - passed - failed;
+    format!("{rows}stages: {passed} passed, {failed} failed, {skipped} skipped")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn report() -> Vec<(Stage, Outcome)> {
-        vec![
-            (Stage::Install, Outcome::Passed(Duration::from_millis(1500))),
-            (Stage::Lint, Outcome::Failed(Duration::from_secs(70))),
-            (Stage::Unit, Outcome::NotReached),
-            (Stage::Laptop, Outcome::Skipped),
-        ]
+    #[test]
+    fn summary_lists_and_counts_stages() {
+        let report = BTreeMap::from([
+            (Stage::Build, Outcome::Passed(Duration::from_secs(2))),
+            (Stage::Unit, Outcome::Failed(Duration::from_secs(70))),
+            (Stage::Api, Outcome::Skipped("unaffected".to_owned())),
+        ]);
+        let expected = "build       passed      2 s\n\
+                        unit        FAILED     70 s\n\
+                        api         skipped: unaffected\n\
+                        stages: 1 passed, 1 failed, 1 skipped";
+        assert_eq!(summary(&report), expected);
     }
 
     #[test]
-    fn the_table_has_a_line_for_every_stage_with_its_time() {
-        let text = table(&report());
-        assert!(text.contains("install     passed         1.5 s\n"), "{text}");
-        assert!(text.contains("lint        FAILED        70.0 s\n"), "{text}");
-        assert!(text.contains("unit        not reached"), "{text}");
+    fn the_two_tiers_cover_every_stage() {
+        let basic = Args::default().stages();
+        assert!(basic.iter().all(|stage| stage.needs().is_empty()));
+        let extended = Args { affected: true, ..Args::default() }.stages();
+        assert_eq!([basic, extended].concat(), Args { all: true, ..Args::default() }.stages());
     }
 
     #[test]
-    fn the_closing_line_counts_stages() {
-        assert_eq!(totals(&report()), "stages: 1 passed, 1 failed, 2 skipped");
-    }
-
-    #[test]
-    fn only_and_skip_choose_stages() {
-        let all = Args { skip: vec![], only: vec![], keep_cluster: false };
-        assert!(Stage::value_variants().iter().all(|&stage| all.wants(stage)));
-        let skip = Args { skip: vec![Stage::Kubernetes], only: vec![], keep_cluster: false };
-        assert!(!skip.wants(Stage::Kubernetes) && skip.wants(Stage::Unit));
-        let only = Args { skip: vec![], only: vec![Stage::Unit], keep_cluster: false };
-        assert!(!only.wants(Stage::Kubernetes) && only.wants(Stage::Unit));
+    fn only_and_skip_select_stages() {
+        let (only, skip) = (vec![Stage::Lint, Stage::Unit], vec![Stage::Unit]);
+        assert_eq!(Args { only, skip, ..Args::default() }.stages(), [Stage::Lint]);
     }
 }

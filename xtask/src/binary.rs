@@ -1,0 +1,50 @@
+//! Builds the `vltava` binary with every feature.
+
+use std::path::PathBuf;
+
+use anyhow::Result;
+
+use crate::process::{cargo, command, run};
+use crate::workspace;
+
+/// A way to build the binary.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Build {
+    /// Unoptimised, with debug assertions. Shares its libraries with the unit tests.
+    Test,
+    /// Optimised, as distributed.
+    Release,
+    /// Optimised, with the operator's fail points.
+    ReleaseWithFailPoints,
+}
+
+impl Build {
+    /// Returns the Cargo arguments that select the build's profile and packages.
+    pub(crate) fn arguments(self) -> &'static [&'static str] {
+        match self {
+            // Selecting examples makes Cargo resolve features as `cargo test` does.
+            Self::Test => &["--profile=test", "--examples"],
+            Self::Release => &["--release", "--package=vltava"],
+            Self::ReleaseWithFailPoints => &[
+                "--release",
+                "--package=vltava",
+                "--config=profile.release.package.operator.debug-assertions=true",
+            ],
+        }
+    }
+
+    /// Builds the binary and returns the path of a copy, which builds with other features do not
+    /// overwrite.
+    pub(crate) fn binary(self) -> Result<PathBuf> {
+        run(cargo()
+            .args(["build", "--locked", "--bin=vltava", "--features=vltava/full"])
+            .args(self.arguments()))?;
+        let dir =
+            workspace::target_dir().join(if self == Self::Test { "debug" } else { "release" });
+        let (partial, copy) = (dir.join("full/partial"), dir.join("full/vltava"));
+        std::fs::create_dir_all(dir.join("full"))?;
+        run(command("strip").arg("-o").arg(&partial).arg(dir.join("vltava")))?;
+        std::fs::rename(partial, &copy)?;
+        Ok(copy)
+    }
+}

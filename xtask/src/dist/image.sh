@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# Builds the image without a container engine, and prints the name and version of each Debian
+# package in it.
+#   image.sh ARCHIVE NAME PREFIX
+# shellcheck source=../../../e2e/cluster/lib.sh
+source "$(dirname "$0")/../../../e2e/cluster/lib.sh"
+# shellcheck source=../../../e2e/cluster/archive.sh
+source "$HERE/archive.sh"
+archive=$1 name=$2 prefix=$3
+root=$(mktemp -d)
+trap 'rm -rf "$root"' EXIT
+
+mkdir -p "$CLUSTER_CACHE"
+base_files "$root"
+cp "$prefix/bin/vltava" "$root/"
+cp -R "$prefix/share/doc/vltava" "$root/usr/share/doc/"
+chmod -R a+rX "$root"
+image_archive "$archive" "$name" "$root" \
+  '{"User": "65532:65532", "WorkingDir": "/home/nonroot", "Entrypoint": ["/vltava"]}'
+dpkg-query --show --showformat '${Package} ${Version}\n' "${BASE_PACKAGES[@]}"

@@ -1,0 +1,92 @@
+//! Lists the third-party crates in the binary, for the SBOM and the licence file.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use anyhow::Result;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::VERSION;
+use crate::process::{cargo, output};
+use crate::workspace;
+
+#[derive(Debug, Deserialize)]
+pub(super) struct Inventory {
+    packages: Vec<Package>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Package {
+    name: String,
+    version: String,
+    license: Option<String>,
+    /// `None` for members of the workspace.
+    source: Option<String>,
+    manifest_path: PathBuf,
+}
+
+impl Inventory {
+    pub(super) fn collect() -> Result<Self> {
+        let metadata =
+            output(cargo().args(["metadata", "--locked", "--format-version=1", "--all-features"]))?;
+        let mut inventory: Self = serde_json::from_str(&metadata)?;
+        // The metadata also covers tests and other platforms.
+        let tree = ["tree", "--package=vltava", "--features=full", "--edges=normal,no-proc-macro"];
+        let linked = output(cargo().args(tree).args(["--prefix=none", "--color=never"]))?;
+        inventory.packages.retain(|package| {
+            let line = format!("{} v{}", package.name, package.version);
+            package.source.is_some() && linked.lines().any(|linked| linked == line)
+        });
+        Ok(inventory)
+    }
+
+    /// Returns the image's CycloneDX document. `debian` has one `NAME VERSION` line per package.
+    pub(super) fn sbom(&self, image: &str, debian: &str) -> Value {
+        let library = |kind: &str, name: &str, version: &str| {
+            let purl = format!("pkg:{kind}/{name}@{}", version.replace('+', "%2B"));
+            json!({"type": "library", "name": name, "version": version, "purl": purl})
+        };
+        let crates = self.packages.iter().map(|package| {
+            let mut component = library("cargo", &package.name, &package.version);
+            if let Some(license) = &package.license {
+                component["licenses"] = json!([{"expression": license.replace('/', " OR ")}]);
+            }
+            component
+        });
+        let debian = debian.lines().filter_map(|line| line.split_once(' '));
+        let debian = debian.map(|(name, version)| library("deb/debian", name, version));
+        json!({
+            "bomFormat": "CycloneDX",
+            "specVersion": "1.5",
+            "version": 1,
+            "metadata": {"component": {"type": "container", "name": image, "version": VERSION}},
+            "components": crates.chain(debian).collect::<Vec<_>>(),
+        })
+    }
+
+    /// Returns each distinct licence and notice, preceded by the crates that it applies to.
+    pub(super) fn licenses(&self) -> Result<String> {
+        let mut texts = BTreeMap::<String, Vec<&str>>::new();
+        for package in &self.packages {
+            let declared =
+                format!("Declared licence: {}", package.license.as_deref().unwrap_or("none"));
+            texts.entry(declared).or_default().push(&package.name);
+            let dir = package.manifest_path.with_file_name("");
+            for name in workspace::file_names(&dir)? {
+                let is_legal = ["COPYING", "COPYRIGHT", "LICEN", "NOTICE"]
+                    .iter()
+                    .any(|start| name.to_uppercase().starts_with(start));
+                if is_legal && dir.join(&name).is_file() {
+                    let text =
+                        String::from_utf8_lossy(&std::fs::read(dir.join(name))?).into_owned();
+                    texts.entry(text).or_default().push(&package.name);
+                }
+            }
+        }
+        Ok(texts
+            .iter()
+            .map(|(text, names)| format!("==== {}\n\n{text}\n\n", names.join(", ")))
+            .collect())
+    }
+}

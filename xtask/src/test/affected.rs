@@ -1,0 +1,129 @@
+//! Decides which stages a change can affect.
+//!
+//! A change is measured from a given revision, or from the last commit at which the stage passed
+//! on this machine. Without either, the stage is affected.
+
+use std::path::PathBuf;
+
+use anyhow::Result;
+
+use super::Stage;
+use crate::process::{command, output};
+use crate::workspace;
+
+/// Paths that only the basic tier and the stages that always run can depend on.
+const CHECKED_ELSEWHERE: &[&str] = &[
+    ".github/",
+    "ARCHITECTURE.md",
+    "CHANGELOG.md",
+    "CONTRIBUTING.md",
+    "README.md",
+    "SECURITY.md",
+    "docs/decisions/",
+    "docs/install.md",
+    "docs/performance.md",
+    "docs/troubleshooting.md",
+    "testing/bench/",
+    "testing/fuzz/",
+    "testing/sim/",
+    "xtask/src/dist/",
+];
+const KUBERNETES: &[&str] = &["charts/", "e2e/cluster/", "e2e/tests/kubernetes/", "operator/"];
+
+/// Returns whether a change to `path` can alter the result of `stage`. Unlisted paths can.
+fn affects(path: &str, stage: Stage) -> bool {
+    let under = |prefixes: &[&str]| prefixes.iter().any(|prefix| path.starts_with(prefix));
+    let suite = |name: &str| {
+        path.starts_with("e2e/tests/") && !path.starts_with(&format!("e2e/tests/{name}/"))
+    };
+    let is_unrelated = match stage {
+        Stage::Faults => {
+            suite("crashes") || under(KUBERNETES) || under(&["connect/", "docs/", "services/"])
+        }
+        Stage::Clients => under(KUBERNETES) || under(&["connect/connectors/", "docs/"]),
+        Stage::Connect => suite("connect") || under(KUBERNETES),
+        Stage::Connectors => under(KUBERNETES) || under(&["e2e/tests/", "streams/"]),
+        Stage::Kubernetes => suite("kubernetes") || path.contains("/tests/") && !under(&["e2e/"]),
+        Stage::Api => under(&["charts/", "cli/", "docs/", "e2e/", "examples/", "testing/"]),
+        _ => false,
+    };
+    !is_unrelated && !under(CHECKED_ELSEWHERE)
+}
+
+/// Returns the revision since which nothing has affected `stage`, or `None` if it must run.
+pub(super) fn unaffected_since(stage: Stage, base: Option<&str>) -> Option<String> {
+    if stage.is_basic() || matches!(stage, Stage::Lint | Stage::Smoke) {
+        return None;
+    }
+    let base = match base {
+        Some(base) => base.to_owned(),
+        None => std::fs::read_to_string(record(stage).ok()?).ok()?,
+    };
+    let changed = git(&["diff", "--name-only", "--no-renames", &base, "--"])?;
+    let untracked = git(&["ls-files", "--others", "--exclude-standard"])?;
+    let mut paths = changed.lines().chain(untracked.lines());
+    (!paths.any(|path| affects(path, stage))).then_some(base)
+}
+
+/// Returns the current commit, unless the working tree differs from it.
+pub(super) fn clean_head() -> Option<String> {
+    git(&["status", "--porcelain"]).filter(String::is_empty)?;
+    git(&["rev-parse", "--short=12", "HEAD"])
+}
+
+/// Records the commit at which `stage` passed. `None` clears the record.
+pub(super) fn set_last_pass(stage: Stage, commit: Option<&str>) -> Result<()> {
+    let path = record(stage)?;
+    match commit {
+        Some(commit) => std::fs::write(path, commit)?,
+        None if path.exists() => std::fs::remove_file(path)?,
+        None => {}
+    }
+    Ok(())
+}
+
+fn record(stage: Stage) -> Result<PathBuf> {
+    Ok(workspace::cache_dir()?.join(format!("{stage}.passed")))
+}
+
+fn git(arguments: &[&str]) -> Option<String> {
+    output(command("git").args(arguments)).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const OPTIONAL: [Stage; 6] = [
+        Stage::Faults,
+        Stage::Clients,
+        Stage::Connect,
+        Stage::Connectors,
+        Stage::Kubernetes,
+        Stage::Api,
+    ];
+
+    fn affected(path: &str) -> Vec<Stage> {
+        OPTIONAL.into_iter().filter(|&stage| affects(path, stage)).collect()
+    }
+
+    #[test]
+    fn shared_and_unknown_paths_affect_every_stage() {
+        for path in ["Cargo.lock", "broker/src/lib.rs", "common/client/src/lib.rs", "new/file"] {
+            assert_eq!(affected(path), OPTIONAL, "{path}");
+        }
+    }
+
+    #[test]
+    fn leaves_affect_only_their_stages() {
+        assert_eq!(affected("operator/src/run.rs"), [Stage::Kubernetes, Stage::Api]);
+        assert_eq!(affected("e2e/tests/kubernetes/main.rs"), [Stage::Kubernetes]);
+        assert_eq!(affected("CHANGELOG.md"), []);
+    }
+
+    #[test]
+    fn never_skips_the_smoke_test_or_for_an_unknown_revision() {
+        assert_eq!(unaffected_since(Stage::Smoke, Some("HEAD")), None);
+        assert_eq!(unaffected_since(Stage::Faults, Some("no-such-revision")), None);
+    }
+}

@@ -1,0 +1,140 @@
+//! The stages of `cargo xtask test`: their requirements and their commands.
+
+use std::fmt;
+
+use anyhow::Result;
+use clap::ValueEnum;
+
+use super::{api, lint};
+use crate::binary::Build;
+use crate::packages::Need;
+use crate::process::{cargo, run, suite};
+use crate::{connectors, faults, generated, kubernetes, peers};
+
+/// A group of tests. Stages run in this order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
+pub(super) enum Stage {
+    /// Compile the tests and the binary
+    Build,
+    /// `cargo test`: the unit, property and integration tests of every crate
+    Unit,
+    /// Check that generated code, YAML and reference pages are current
+    Generated,
+    /// `vltava up` with the README, the quick starts, the examples, large input and crashes
+    Laptop,
+    /// Simulate clusters from fixed seeds, with and without planted bugs
+    Simulation,
+    /// Kill, partition and restart brokers and Streams workers under load
+    Faults,
+    /// Kafka's Java clients and tools, librdkafka, kcat and kafka-python
+    Clients,
+    /// Connect, Streams and the schema registry, with real databases and Kafka's own classes
+    Connect,
+    /// Connectors and the REST proxy against real servers, with faults
+    Connectors,
+    /// Install the chart on kind and run the word count example
+    Smoke,
+    /// The operator's scenarios on kind
+    Kubernetes,
+    /// rustfmt, Clippy on all targets, script checks and dependency licences
+    Lint,
+    /// Compare the public API of every product crate with the previous release
+    Api,
+}
+
+/// The test that [`Stage::Smoke`] runs.
+const SMOKE_TEST: &str = "pipeline::";
+/// The test of the `laptop` suite that needs Python. [`Stage::Clients`] runs it.
+const PYTHON_TEST: &str = "dashboard";
+
+impl Stage {
+    /// Returns whether the stage needs only Rust and a C compiler.
+    pub(super) fn is_basic(self) -> bool {
+        self <= Self::Simulation
+    }
+
+    pub(super) fn uses_kind(self) -> bool {
+        matches!(self, Self::Smoke | Self::Kubernetes)
+    }
+
+    /// Returns whether the stage has no timeouts and a separate target directory, so that it can
+    /// use the CPU time that other stages leave.
+    pub(super) fn can_run_in_background(self) -> bool {
+        matches!(self, Self::Lint | Self::Api)
+    }
+
+    pub(super) fn needs(self) -> Vec<Need> {
+        match self {
+            Self::Build
+            | Self::Unit
+            | Self::Generated
+            | Self::Laptop
+            | Self::Simulation
+            | Self::Api => vec![],
+            Self::Faults => {
+                [faults::NEEDS, &[Need::debian("kcat", "kcat", "reading results")]].concat()
+            }
+            Self::Clients => peers::NEEDS.to_vec(),
+            Self::Connect | Self::Connectors => connectors::NEEDS.to_vec(),
+            Self::Smoke | Self::Kubernetes => kubernetes::needs(),
+            Self::Lint => lint::NEEDS.to_vec(),
+        }
+    }
+
+    pub(super) fn run(self, kind: &mut kubernetes::Session) -> Result<()> {
+        match self {
+            Self::Build => {
+                run(cargo().args(["test", "--locked", "--no-run"]))?;
+                Build::Test.binary().map(drop)
+            }
+            Self::Unit => {
+                let test = ["test", "--locked", "--no-fail-fast", "--quiet"];
+                let default = run(cargo().args(test));
+                default
+                    .and(run(cargo().args(test).args(["--features=vltava/full", "--bin=vltava"])))
+            }
+            Self::Generated => generated::check(),
+            Self::Laptop => run(e2e("laptop")?.args(["--skip", PYTHON_TEST])),
+            Self::Simulation => run(&mut suite("simulation", &["sim/hooks"])),
+            Self::Faults => {
+                // The control run loses records on purpose, which proves that the checker works.
+                faults::harness(&["--brokers=1", "--control", "--scenario=control-truncated"])?;
+                faults::harness(&["--brokers=3", "--set=short"])?;
+                run(&mut e2e("crashes")?)
+            }
+            Self::Clients => {
+                run(e2e("laptop")?.arg(PYTHON_TEST))?;
+                run(e2e("clients")?
+                    .env("KAFKA_CLASSPATH", peers::kafka::install()?.classpath())
+                    .env("KAFKA_PYTHON", peers::python::install()?)
+                    .env("LIBRDKAFKA_PYTHON", peers::python::install_librdkafka()?))
+            }
+            Self::Connect => {
+                let classpath = peers::kafka::install()?.classpath();
+                let compared = run(suite("peers", &[])
+                    .env("KAFKA_CLASSPATH", &classpath)
+                    .env("LIBRDKAFKA_PYTHON", peers::python::install_serializers()?));
+                compared.and(run(e2e("connect")?.env("KAFKA_CLASSPATH", classpath)))
+            }
+            Self::Connectors => connectors::run_light(),
+            Self::Smoke => kind.test(&[SMOKE_TEST]),
+            Self::Kubernetes => kind.test(&["--skip", SMOKE_TEST]),
+            Self::Lint => lint::run(),
+            Self::Api => api::check(),
+        }
+    }
+}
+
+impl fmt::Display for Stage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(&format!("{self:?}").to_lowercase())
+    }
+}
+
+/// Returns the command for a suite of the `e2e` crate. Its tests run serially because each starts
+/// several servers.
+fn e2e(name: &str) -> Result<std::process::Command> {
+    let mut command = suite(name, &[]);
+    command.args(["--test-threads=1", "--nocapture"]).env("VLTAVA", Build::Test.binary()?);
+    Ok(command)
+}

@@ -1,0 +1,74 @@
+//! Dependencies between top-level directories point in one direction.
+
+use std::path::Path;
+use std::process::Command;
+
+use anyhow::{Context, Result, ensure};
+use e2e::kubectl::repository;
+use e2e::process;
+use serde_json::Value;
+
+/// Returns whether the crate in directory `from` may depend on the crate in directory `to`.
+fn is_allowed(from: &Path, to: &Path) -> bool {
+    let layer = from.iter().next().and_then(|name| name.to_str()).unwrap_or_default();
+    let below: &[&str] = match layer {
+        "e2e" | "testing" | "xtask" => return true,
+        "cli" => &["broker", "connect", "crds", "operator", "services", "streams"],
+        "crds" | "operator" => &["crds", "streams/spec"],
+        "services" | "streams" => &["connect/api", "connect/formats"],
+        _ => &[],
+    };
+    [layer, "common"].iter().chain(below).any(|dir| to.starts_with(dir))
+}
+
+fn cargo(arguments: &[&str]) -> Result<String> {
+    process::run(Command::new(env!("CARGO")).current_dir(repository("")).args(arguments), "")
+}
+
+#[test]
+fn rejects_upward_and_sideways_dependencies() {
+    for (from, to) in [("common/client", "broker"), ("streams", "connect"), ("cli", "testing/sim")]
+    {
+        assert!(!is_allowed(from.as_ref(), to.as_ref()), "{from} -> {to}");
+    }
+}
+
+#[test]
+fn crates_depend_only_on_lower_layers() -> Result<()> {
+    let metadata: Value =
+        serde_json::from_str(&cargo(&["metadata", "--no-deps", "--format-version=1"])?)?;
+    let root = metadata["workspace_root"].as_str().context("no root")?;
+    let relative =
+        |path: &Value| Some(Path::new(path.as_str()?).strip_prefix(root).ok()?.to_owned());
+    for package in metadata["packages"].as_array().context("no packages")? {
+        let from = relative(&package["manifest_path"]).context("no manifest")?;
+        let dependencies = package["dependencies"].as_array().context("no dependencies")?.iter();
+        for to in
+            dependencies.filter(|to| to["kind"] != "dev").filter_map(|to| relative(&to["path"]))
+        {
+            ensure!(
+                is_allowed(&from, &to),
+                "{from:?} must not depend on {to:?}; see ARCHITECTURE.md"
+            );
+        }
+    }
+    Ok(())
+}
+
+#[test]
+fn a_workspace_build_enables_no_test_hooks() -> Result<()> {
+    let tree = cargo(&[
+        "tree",
+        "--features=vltava/full",
+        "--edges=normal",
+        "--depth=0",
+        "--format={p} {f}",
+    ])?;
+    ensure!(tree.contains("storage v"), "{tree}");
+    for (package, features) in tree.lines().filter_map(|line| line.rsplit_once(") ")) {
+        let is_hook =
+            |feature| ["fuzz", "fuzzing", "planted", "simulation", "testing"].contains(&feature);
+        ensure!(!features.split(',').any(is_hook), "{package} has the features {features}");
+    }
+    Ok(())
+}
