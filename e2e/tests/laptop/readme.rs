@@ -10,7 +10,7 @@ use e2e::vltava;
 use crate::inputs;
 
 /// How the README starts the binary.
-const PREFIX: &str = "$ cargo run --release -- ";
+const PREFIX: &str = "$ cargo run -- ";
 
 #[test]
 fn the_commands_of_the_readme_work() -> Result<()> {
@@ -27,5 +27,14 @@ fn the_commands_of_the_readme_work() -> Result<()> {
     }
     let counts = clone.path().join("examples/wordcount/counts.txt");
     ensure!(counts.is_file(), "the README's first command left no counts.txt");
+    Ok(())
+}
+
+#[test]
+fn the_yaml_is_an_excerpt_of_the_example() -> Result<()> {
+    let readme = fs::read_to_string(repository("README.md"))?;
+    let yaml = readme.split("```").find_map(|block| block.strip_prefix("yaml\n"));
+    let example = fs::read_to_string(repository("examples/wordcount/app.yaml"))?;
+    ensure!(example.contains(yaml.context("the README has no YAML")?));
     Ok(())
 }
