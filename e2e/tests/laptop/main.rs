@@ -5,4 +5,5 @@ mod examples;
 mod inputs;
 mod killed;
 mod project;
+mod quickstart;
 mod readme;
