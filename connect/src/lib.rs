@@ -10,7 +10,8 @@
 //! * `transforms`: the transformations that a connector names; `providers`: the values that it refers to.
 //! * [`plugins`]: which of these a worker has, by Kafka's names.
 //! * [`herder`]: which connectors and tasks there are: a state machine, and what carries out its commands.
-//! * [`runtime`]: runs one task. `released`: runs one for a program that listens on the executor's channel.
+//! * [`runtime`]: runs one task.
+//! * `compat`: deprecated items of release 0.1.
 //! * [`kafka`]: the config, offset and status topic, in Kafka Connect's own formats.
 //! * [`loggers`]: the levels of the process's loggers.
 //! * [`rest`]: the REST API of Kafka Connect 4.x.
@@ -27,6 +28,7 @@
 //! * What a config provider gives is in no configuration that is stored or shown, and in no message.
 //! * No record and no plugin ends the worker: the task becomes FAILED and says why.
 
+mod compat;
 pub mod config;
 pub mod connectors;
 pub mod converters;
@@ -39,7 +41,6 @@ mod membership;
 mod metrics;
 pub mod plugins;
 mod providers;
-mod released;
 pub mod rest;
 pub mod runtime;
 pub mod standalone;

@@ -2,10 +2,9 @@
 //!
 //! [`resource`] is the kind. [`Cluster`] and [`ClusterSpec`] of this module itself are those of release 0.1.
 
-mod kind;
+pub(crate) mod kind;
 pub mod listener;
 pub mod network;
-mod released;
 pub mod resource;
 pub mod rest_proxy;
 pub mod security;
@@ -16,8 +15,9 @@ use serde::{Deserialize, Serialize};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
-pub use self::released::{Cluster, ClusterSpec};
 use crate::common::{Resources, Storage, one};
+#[allow(deprecated)]
+pub use crate::compat::cluster::{Cluster, ClusterSpec};
 use crate::condition::Condition;
 
 /// Broker keys that the operator sets itself, so that no spec may.

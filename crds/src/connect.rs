@@ -2,14 +2,14 @@
 //!
 //! [`resource`] is the kind. [`Connect`] and [`ConnectSpec`] of this module itself are those of release 0.1.
 
-mod kind;
-mod released;
+pub(crate) mod kind;
 pub mod resource;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use self::released::{Connect, ConnectSpec};
+#[allow(deprecated)]
+pub use crate::compat::connect::{Connect, ConnectSpec};
 use crate::condition::Condition;
 
 /// Worker keys that the operator sets itself, so that no spec may.

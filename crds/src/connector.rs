@@ -3,15 +3,15 @@
 //! [`resource`] is the kind. [`Connector`] and [`ConnectorSpec`] of this module itself are those of release 0.1.
 
 pub mod details;
-mod kind;
-mod released;
+pub(crate) mod kind;
 pub mod resource;
-mod rules;
+pub(crate) mod rules;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use self::released::{Connector, ConnectorSpec};
+#[allow(deprecated)]
+pub use crate::compat::connector::{Connector, ConnectorSpec};
 use crate::condition::Condition;
 
 /// Keys that have fields of their own, so that `config` may not set them.

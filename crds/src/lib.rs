@@ -24,6 +24,7 @@
 
 pub mod cluster;
 pub mod common;
+mod compat;
 pub mod condition;
 pub mod config;
 pub mod connect;
@@ -46,17 +47,22 @@ use kube_derive::{CustomResource, KubeSchema};
 // on the `kube` facade, which would add the API client to every build that only reads manifests.
 extern crate self as kube;
 
+#[allow(deprecated)]
 pub use cluster::{Cluster, ClusterSpec, ClusterStatus, LostVolume, Replacing, Retention, Scaling};
 pub use common::{LocalRef, Resources, Storage};
 pub use condition::{Condition, ConditionStatus, ConditionType, Reason};
+#[allow(deprecated)]
 pub use connect::{Connect, ConnectSpec, ConnectStatus};
+#[allow(deprecated)]
 pub use connector::{Connector, ConnectorSpec, ConnectorState, ConnectorStatus};
 pub use rebalance::{Rebalance, RebalanceSpec, RebalanceStatus};
 pub use schema_registry::{
     SchemaRegistry, SchemaRegistryConfig, SchemaRegistrySpec, SchemaRegistryStatus,
 };
+#[allow(deprecated)]
 pub use streams_app::{StreamsApp, StreamsAppSpec, StreamsAppStatus};
 pub use topic::{DeletionPolicy, Topic, TopicReassignment, TopicSpec, TopicStatus};
+#[allow(deprecated)]
 pub use user::{User, UserSpec, UserStatus};
 
 /// The API group of every kind.

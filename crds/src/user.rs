@@ -3,14 +3,14 @@
 //! [`resource`] is the kind. [`User`], [`UserSpec`], [`UserStatus`] and [`Authentication`] of this module itself are those of release 0.1.
 
 pub mod access;
-mod kind;
-mod released;
+pub(crate) mod kind;
 pub mod resource;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use self::released::{Authentication, User, UserSpec, UserStatus};
+#[allow(deprecated)]
+pub use crate::compat::user::{Authentication, User, UserSpec, UserStatus};
 
 /// Mechanisms of authentication.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]

@@ -37,6 +37,8 @@
 
 pub mod app;
 pub mod cel;
+#[deprecated(since = "0.2.0", note = "use the types in `streams::app::spec`")]
+mod compat;
 mod driver;
 pub mod dsl;
 mod format;

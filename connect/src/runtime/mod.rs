@@ -42,4 +42,5 @@ pub mod task;
 pub mod tolerance;
 pub mod topic_creation;
 
-pub use crate::released::reporter;
+#[allow(deprecated)]
+pub use crate::compat::reporter;

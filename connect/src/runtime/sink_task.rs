@@ -30,9 +30,10 @@ use super::subscription::Pattern;
 use super::supervision::Supervision;
 use super::tolerance::{ErrorHandler, Stage};
 use crate::api::{ConnectError, ConnectorContext, SinkOffsets, SinkTask, SinkTaskContext};
+#[allow(deprecated)]
+pub use crate::compat::SinkRun;
 use crate::config::Config;
 use crate::providers::Hidden;
-pub use crate::released::SinkRun;
 use crate::transforms::Chain;
 
 /// The consumer group of a sink's tasks.

@@ -28,9 +28,10 @@ use super::supervision::Supervision;
 use super::tolerance::ErrorHandler;
 use super::topic_creation::TopicCreation;
 use crate::api::{ConnectError, SourceTask, SourceTaskContext};
+#[allow(deprecated)]
+pub use crate::compat::SourceRun;
 use crate::config::Config;
 use crate::kafka::OffsetStore;
-pub use crate::released::SourceRun;
 use crate::transforms::Chain;
 
 /// Everything that a source task runs with. It reports through `R`.

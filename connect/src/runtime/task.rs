@@ -25,9 +25,10 @@ use super::shared::Shared;
 use super::stall::{self, Step};
 use super::supervision::Supervision;
 use crate::api::ConnectError;
+#[allow(deprecated)]
+pub use crate::compat::{TaskStart, supervise};
 use crate::config::connector::{CONNECTOR_CLASS, OFFSETS_TOPIC};
 use crate::plugins::AnyConnector;
-pub use crate::released::{TaskStart, supervise};
 use connect_group::TaskId;
 
 /// How long a task that may not run any more waits to be stopped, so that it is not started again at once.

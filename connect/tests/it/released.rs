@@ -1,6 +1,8 @@
 //! Public items as programs use them. They build types by literals and match them without a wildcard, so a new field or variant
 //! must not compile here.
 
+#![allow(deprecated)]
+
 use connect::api::{SinkOffsets, Value};
 use connect::connectors::file::journal::JournaledFile;
 use connect::connectors::file::reader::{FileReader, Line, ReadError, Seen};

@@ -76,4 +76,4 @@ macro_rules! cluster {
     };
 }
 
-pub(super) use cluster;
+pub(crate) use cluster;

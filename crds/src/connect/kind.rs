@@ -78,4 +78,4 @@ macro_rules! connect {
     };
 }
 
-pub(super) use connect;
+pub(crate) use connect;

@@ -78,4 +78,4 @@ macro_rules! connector {
     };
 }
 
-pub(super) use connector;
+pub(crate) use connector;

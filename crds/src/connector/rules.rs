@@ -4,43 +4,43 @@ use kube::core::Rule;
 
 use crate::rules::{IS_WORKLOAD_NAME, fixed, same_text};
 
-pub(super) fn one_place() -> Rule {
+pub(crate) fn one_place() -> Rule {
     Rule::new("has(self.spec.connectRef) != has(self.spec.workers)").message(
         "a Connector has either connectRef, to run on a Connect, or workers, to have its own",
     )
 }
 
 /// Also before the connector exists, since its workers may.
-pub(super) fn same_kind_of_place() -> Rule {
+pub(crate) fn same_kind_of_place() -> Rule {
     Rule::new("has(self.spec.workers) == has(oldSelf.spec.workers)").field_path(".spec.workers").message(
         "workers cannot be added or taken away: offsets live with the workers; create another Connector instead",
     )
 }
 
-pub(super) fn same_connect() -> Rule {
+pub(crate) fn same_connect() -> Rule {
     let same = "self.spec.connectRef.name == oldSelf.spec.connectRef.name";
     let message = "connectRef cannot be changed once the connector exists: offsets live with the Connect; create another Connector instead";
     fixed("state", "connectRef", &if_both_have("connectRef", same), message)
 }
 
-pub(super) fn same_cluster() -> Rule {
+pub(crate) fn same_cluster() -> Rule {
     let same = "self.spec.workers.clusterRef.name == oldSelf.spec.workers.clusterRef.name";
     let message = "clusterRef cannot be changed once the connector exists: offsets live in the cluster; create another Connector instead";
     fixed("state", "workers.clusterRef", &if_both_have("workers", same), message)
 }
 
-pub(super) fn same_storage_class() -> Rule {
+pub(crate) fn same_storage_class() -> Rule {
     let field = "workers.storage.storageClassName";
     let message = "storageClassName cannot be changed once the connector exists: the volumes stay in their storage class";
     fixed("state", field, &if_both_have("workers", &same_text(field)), message)
 }
 
-pub(super) fn same_class() -> Rule {
+pub(crate) fn same_class() -> Rule {
     let message = "class cannot be changed once the connector exists: another class does not understand the offsets; create another Connector instead";
     fixed("state", "class", "self.spec.class == oldSelf.spec.class", message)
 }
 
-pub(super) fn name_of_a_service() -> Rule {
+pub(crate) fn name_of_a_service() -> Rule {
     Rule::new(format!("!has(self.spec.workers) || {IS_WORKLOAD_NAME}")).message(
         "the name of a Connector with workers has lower case letters, digits and '-' only, and begins with a letter: the names of its \
          Services and pods grow from it",
@@ -48,7 +48,7 @@ pub(super) fn name_of_a_service() -> Rule {
 }
 
 /// With `-workers` behind it, it is the name of a Connect, which has at most 40.
-pub(super) fn short_name() -> Rule {
+pub(crate) fn short_name() -> Rule {
     Rule::new("!has(self.spec.workers) || size(self.metadata.name) <= 32").message(
         "the name of a Connector with workers has at most 32 characters: the names of its pods and volumes grow from it",
     )

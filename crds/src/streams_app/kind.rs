@@ -89,4 +89,4 @@ macro_rules! streams_app {
     };
 }
 
-pub(super) use streams_app;
+pub(crate) use streams_app;

@@ -4,33 +4,37 @@
 //! the Streams worker reads. But for the status, the types of this module itself and of [`input`], [`pipeline`], [`step`] and
 //! [`test`](mod@test) are those of release 0.1.
 
-mod kind;
-mod released;
+pub(crate) mod kind;
 pub mod resource;
 mod status;
 
-pub use app_spec::MAX_PARTS;
-pub use released::{
+#[allow(deprecated)]
+pub use crate::compat::streams_app::{
     AppTest, Pipeline, Processing, Sink, Source, Step, StreamsApp, StreamsAppSpec, Table,
     TestInput, TestOutput, ValueType,
 };
+pub use app_spec::MAX_PARTS;
 pub use status::{StreamsAppStatus, WorkerStatus};
 
 pub mod input {
-    pub use super::released::{Source, Table, ValueType};
+    #[allow(deprecated)]
+    pub use crate::compat::streams_app::{Source, Table, ValueType};
 }
 
 pub mod pipeline {
-    pub use super::released::{Pipeline, Sink};
+    #[allow(deprecated)]
+    pub use crate::compat::streams_app::{Pipeline, Sink};
 }
 
 pub mod step {
-    pub use super::released::{
+    #[allow(deprecated)]
+    pub use crate::compat::streams_app::{
         Aggregate, Count, Filter, GroupBy, GroupByKey, Map, MapValues, Reduce, SelectKey, Step,
         ToStream, ToTable,
     };
 }
 
 pub mod test {
-    pub use super::released::{AppTest, TestInput, TestOutput};
+    #[allow(deprecated)]
+    pub use crate::compat::streams_app::{AppTest, TestInput, TestOutput};
 }

@@ -1,6 +1,6 @@
 //! What Kubernetes knows of the kind beside its spec: names, columns, and rules of the whole object.
 
-pub(super) const FIXED_CLUSTER: &str =
+pub(crate) const FIXED_CLUSTER: &str =
     "clusterRef cannot be changed once the cluster knows the user: create another User instead";
 
 /// Makes `User` of a `UserSpec`: of today's, and of that of release 0.1.
@@ -61,4 +61,4 @@ macro_rules! user {
     };
 }
 
-pub(super) use user;
+pub(crate) use user;

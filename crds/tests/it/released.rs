@@ -1,5 +1,7 @@
 //! Public items as programs use them. They match enums without a wildcard, so a new variant must not compile here.
 
+#![allow(deprecated)]
+
 use crds::streams_app::{Processing, Step, input, pipeline, resource, step, test};
 use crds::{Reason, StreamsApp, StreamsAppSpec};
 use kube_core::CustomResourceExt as _;

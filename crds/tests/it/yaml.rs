@@ -1,7 +1,7 @@
 //! Objects as people write them, read with the same types as the operator's.
 
 use crds::streams_app::resource::StreamsApp;
-use crds::{Cluster, Connector, ConnectorState, DeletionPolicy, Topic};
+use crds::{ConnectorState, DeletionPolicy, Topic};
 
 const WORD_COUNT: &str = r#"
 apiVersion: vltava.dev/v1alpha1
@@ -75,8 +75,9 @@ fn a_topic_takes_numbers_and_has_defaults() {
 }
 
 #[test]
+#[allow(deprecated)]
 fn a_cluster_can_be_empty() {
-    let cluster: Cluster = serde_saphyr::from_str(
+    let cluster: crds::Cluster = serde_saphyr::from_str(
         "{apiVersion: vltava.dev/v1alpha1, kind: Cluster, metadata: {name: demo}, spec: {}}",
     )
     .unwrap();
@@ -85,8 +86,9 @@ fn a_cluster_can_be_empty() {
 }
 
 #[test]
+#[allow(deprecated)]
 fn a_connector_runs_unless_told_otherwise() {
-    let connector: Connector = serde_saphyr::from_str(
+    let connector: crds::Connector = serde_saphyr::from_str(
         "{apiVersion: vltava.dev/v1alpha1, kind: Connector, metadata: {name: in}, spec: {connectRef: {name: c}, class: FileStreamSource, config: {file: in.txt}}}",
     )
     .unwrap();

@@ -25,12 +25,17 @@ mod pipeline;
 mod processing;
 mod queries;
 mod reference;
-mod released;
 mod sink;
 mod step;
 mod tests_check;
 mod tests_run;
 
+#[allow(deprecated)]
+pub use crate::compat::{
+    Aggregate, AppSpec, AppTest, Count, Filter, GroupBy, GroupByKey, Map, MapValues, Pipeline,
+    Processing, Reduce, SelectKey, Sink, Source, Step, TestInput, TestOutput, ToStream, ToTable,
+    compile, run_tests,
+};
 pub use app_spec as spec;
 pub use compile::{compile_app, compile_app_with};
 pub use diagnostic::Diagnostic;
@@ -40,11 +45,6 @@ pub(crate) use flow::{Flow, Shape};
 pub use formats::{NoSchemaFormats, SchemaFormats, SchemaUse};
 pub use graph::graph_svg;
 pub use reference::reference_page;
-pub use released::{
-    Aggregate, AppSpec, AppTest, Count, Filter, GroupBy, GroupByKey, Map, MapValues, Pipeline,
-    Processing, Reduce, SelectKey, Sink, Source, Step, TestInput, TestOutput, ToStream, ToTable,
-    compile, run_tests,
-};
 pub(crate) use step::{Ending, Operator, StepCompiler};
 pub use tests_run::{TestOutcome, TestReport, test_app, test_app_with};
 

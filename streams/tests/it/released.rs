@@ -1,5 +1,7 @@
 //! Public items as programs use them. They build structs by literals, so a new field must not compile here.
 
+#![allow(deprecated)]
+
 use streams::{Serde, WorkerState, WorkerStatus, app};
 
 const _: fn() -> WorkerStatus = || WorkerStatus {

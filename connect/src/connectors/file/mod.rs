@@ -17,7 +17,6 @@ pub mod identity;
 pub mod journal;
 pub mod look;
 pub mod offset;
-pub mod reader;
 pub mod sink;
 pub mod source;
 mod source_task;
@@ -25,6 +24,8 @@ pub mod text;
 pub mod text_reader;
 mod writers;
 
+#[allow(deprecated)]
+pub use crate::compat::reader;
 pub use sink::FileStreamSinkConnector;
 pub use source::{FileStreamSourceConnector, FinishedFileSourceConnector};
 

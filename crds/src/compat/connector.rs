@@ -1,17 +1,15 @@
 //! The types of release 0.1, for programs that are written against them. They do not grow, and refuse what came later: that is in
-//! [`super::resource`], where the fields are explained.
+//! [`crate::connector::resource`], where the fields are explained.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 
-use super::{ConnectorState, ConnectorStatus, resource};
 use crate::common::{LocalRef, one};
 use crate::config;
+use crate::connector::{ConnectorState, ConnectorStatus, resource};
 
-super::kind::connector! {
+crate::connector::kind::connector! {
     pub struct ConnectorSpec {
         pub connect_ref: LocalRef,
         pub class: String,
@@ -28,13 +26,4 @@ super::kind::connector! {
     }
 }
 
-/// There is one definition of the kind, whichever type is asked for it.
-impl JsonSchema for ConnectorSpec {
-    fn schema_name() -> Cow<'static, str> {
-        resource::ConnectorSpec::schema_name()
-    }
-
-    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        resource::ConnectorSpec::json_schema(generator)
-    }
-}
+same_schema!(ConnectorSpec);

@@ -1,16 +1,14 @@
 //! The types of release 0.1, for programs that are written against them. They do not grow, and refuse what came later: that is in
-//! [`super::resource`], where the fields are explained.
+//! [`crate::user::resource`], where the fields are explained.
 
-use std::borrow::Cow;
-
-use schemars::{JsonSchema, Schema, SchemaGenerator};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Acl, AuthenticationType, Quotas, resource};
 use crate::common::LocalRef;
 use crate::condition::Condition;
+use crate::user::{Acl, AuthenticationType, Quotas, resource};
 
-super::kind::user! {
+crate::user::kind::user! {
     pub struct UserSpec {
         pub cluster_ref: LocalRef,
         pub authentication: Authentication,
@@ -37,23 +35,6 @@ pub struct UserStatus {
     pub conditions: Vec<Condition>,
 }
 
-/// There is one definition of the kind, whichever type is asked for it.
-impl JsonSchema for UserSpec {
-    fn schema_name() -> Cow<'static, str> {
-        resource::UserSpec::schema_name()
-    }
+same_schema!(UserSpec);
 
-    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        resource::UserSpec::json_schema(generator)
-    }
-}
-
-impl JsonSchema for UserStatus {
-    fn schema_name() -> Cow<'static, str> {
-        resource::UserStatus::schema_name()
-    }
-
-    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        resource::UserStatus::json_schema(generator)
-    }
-}
+same_schema!(UserStatus);

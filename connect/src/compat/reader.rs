@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 
-pub use super::text_reader::MAX_LINE_BYTES;
-use super::text_reader::{self, TextReader};
+pub use crate::connectors::file::text_reader::MAX_LINE_BYTES;
+use crate::connectors::file::text_reader::{self, TextReader};
 
 /// Why a file cannot be followed.
 #[derive(Debug, thiserror::Error)]

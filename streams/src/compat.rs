@@ -1,15 +1,19 @@
 //! The types of release 0.1, for programs that are written against them. They do not grow: what came later is in [`app_spec`].
 
-use super::{Diagnostic, TestReport, compile_app, test_app};
+#![allow(deprecated)]
+
+use crate::app::{Diagnostic, TestReport, compile_app, test_app};
 use crate::{Serde, Topology};
 use serde::{Deserialize, Serialize};
 
 /// [`compile_app`] for a spec of release 0.1.
+#[deprecated(since = "0.2.0", note = "use `streams::app::compile_app`")]
 pub fn compile(spec: &AppSpec) -> Result<Topology, Vec<Diagnostic>> {
     compile_app(&current(spec)?)
 }
 
 /// [`test_app`] for a spec of release 0.1.
+#[deprecated(since = "0.2.0", note = "use `streams::app::test_app`")]
 pub fn run_tests(spec: &AppSpec) -> TestReport {
     match current(spec) {
         Ok(spec) => test_app(&spec),

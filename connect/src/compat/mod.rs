@@ -1,6 +1,10 @@
-//! The public items of [`crate::runtime`] whose types name the executor's channel, as release 0.1.0 has them. They are built on the
-//! runtime and the herder. The runtime re-exports them under their paths, and uses none.
+//! Deprecated items of release 0.1, re-exported at their original paths. The worker uses none.
 
+#![allow(deprecated)]
+
+#[deprecated(since = "0.2.0", note = "use `connect::connectors::file::text_reader`")]
+pub mod reader;
+#[deprecated(since = "0.2.0", note = "use `connect::runtime::reporting`")]
 pub mod reporter;
 
 use std::sync::Arc;
@@ -20,13 +24,16 @@ use crate::runtime::source_task::SourceParts;
 use crate::runtime::task::{TaskLaunch, supervise_for};
 
 /// Everything that a source task runs with.
+#[deprecated(since = "0.2.0", note = "use `connect::runtime::source_task::SourceParts`")]
 pub type SourceRun = SourceParts<Reporter>;
 
 /// Everything that a sink task runs with.
+#[deprecated(since = "0.2.0", note = "use `connect::runtime::sink_task::SinkParts`")]
 pub type SinkRun = SinkParts<Reporter>;
 
 /// What a task is started with that reports to an executor.
 #[derive(Debug)]
+#[deprecated(since = "0.2.0", note = "use `connect::runtime::task::TaskLaunch`")]
 pub struct TaskStart {
     pub id: TaskId,
     pub epoch: Epoch,
@@ -38,6 +45,7 @@ pub struct TaskStart {
 }
 
 /// As [`supervise_for`], for a task that no other worker can run.
+#[deprecated(since = "0.2.0", note = "use `connect::runtime::task::supervise_for`")]
 pub async fn supervise(shared: Arc<Shared>, start: TaskStart) {
     let TaskStart { id, epoch, spec, paused, stop, progress, events } = start;
     let launch = TaskLaunch { id, epoch, spec, paused, stop, progress, events: Arc::new(events) };

@@ -1,16 +1,14 @@
 //! The types of release 0.1, for programs that are written against them. They do not grow, and refuse what came later: that is in
-//! [`super::resource`], where the fields are explained.
+//! [`crate::cluster::resource`], where the fields are explained.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 
-use super::{Brokers, ClusterRebalance, ClusterStatus, resource};
+use crate::cluster::{Brokers, ClusterRebalance, ClusterStatus, resource};
 use crate::config;
 
-super::kind::cluster! {
+crate::cluster::kind::cluster! {
     pub struct ClusterSpec {
         #[serde(default)]
         pub brokers: Brokers,
@@ -27,13 +25,4 @@ super::kind::cluster! {
     }
 }
 
-/// There is one definition of the kind, whichever type is asked for it.
-impl JsonSchema for ClusterSpec {
-    fn schema_name() -> Cow<'static, str> {
-        resource::ClusterSpec::schema_name()
-    }
-
-    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        resource::ClusterSpec::json_schema(generator)
-    }
-}
+same_schema!(ClusterSpec);

@@ -1,17 +1,15 @@
 //! The types of release 0.1, for programs that are written against them. They do not grow, and refuse what came later: that is in
-//! [`super::resource`], where the fields are explained.
+//! [`crate::connect::resource`], where the fields are explained.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 
-use super::{ConnectStatus, resource};
 use crate::common::{LocalRef, Resources, Storage, one};
 use crate::config;
+use crate::connect::{ConnectStatus, resource};
 
-super::kind::connect! {
+crate::connect::kind::connect! {
     pub struct ConnectSpec {
         pub cluster_ref: LocalRef,
         #[serde(default = "one")]
@@ -31,13 +29,4 @@ super::kind::connect! {
     }
 }
 
-/// There is one definition of the kind, whichever type is asked for it.
-impl JsonSchema for ConnectSpec {
-    fn schema_name() -> Cow<'static, str> {
-        resource::ConnectSpec::schema_name()
-    }
-
-    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        resource::ConnectSpec::json_schema(generator)
-    }
-}
+same_schema!(ConnectSpec);

@@ -1,16 +1,14 @@
 //! The types of release 0.1, for programs that are written against them. They do not grow, and refuse what came later: that is in
-//! [`super::resource`] and [`app_spec`], where the fields are explained.
+//! [`crate::streams_app::resource`] and [`app_spec`], where the fields are explained.
 
-use std::borrow::Cow;
-
-use schemars::{JsonSchema, Schema, SchemaGenerator};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{StreamsAppStatus, resource};
 use crate::common::{LocalRef, Resources, Storage, one};
+use crate::streams_app::{StreamsAppStatus, resource};
 
-super::kind::streams_app! {
+crate::streams_app::kind::streams_app! {
     pub struct StreamsAppSpec {
         pub cluster_ref: LocalRef,
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -44,16 +42,7 @@ impl TryFrom<&StreamsAppSpec> for resource::StreamsAppSpec {
     }
 }
 
-/// There is one definition of the kind, whichever type is asked for it.
-impl JsonSchema for StreamsAppSpec {
-    fn schema_name() -> Cow<'static, str> {
-        resource::StreamsAppSpec::schema_name()
-    }
-
-    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        resource::StreamsAppSpec::json_schema(generator)
-    }
-}
+same_schema!(StreamsAppSpec);
 
 impl StreamsAppSpec {
     /// Every topic that the application reads or writes by name, without its internal ones.
