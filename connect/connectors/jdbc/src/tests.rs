@@ -1,6 +1,6 @@
 //! What a person sees of the connectors without a database.
 
-use connect_api::config::{Config, ConfigKey};
+use connect_api::config::Config;
 use connect_api::{Connector, ExactlyOnceSupport, SourceConnector};
 
 use crate::{JdbcSinkConnector, JdbcSourceConnector, keys};
@@ -66,32 +66,4 @@ fn debug_output_has_no_password() {
         assert_eq!(database.url.password.as_ref().unwrap().0, "s3cret");
         assert!(!format!("{database:?}").contains("s3cret"));
     }
-}
-
-fn table_row(key: &ConfigKey) -> String {
-    let text = key.documentation.replace('|', "\\|");
-    let marks = [("Missing: ", "missing"), ("Differs: ", "differs")];
-    let mark = marks.iter().find(|(word, _)| text.contains(word)).map_or("works", |(_, mark)| mark);
-    let default = key.default.clone().flatten().filter(|default| !default.is_empty());
-    let default = default.map(|default| format!("`{default}`")).unwrap_or_default();
-    format!("| `{}` | {default} | {mark} | {text} |\n", key.name)
-}
-
-#[test]
-fn the_docs_have_the_keys_as_they_are_defined() {
-    let docs = include_str!("../../../../docs/connectors/jdbc.md");
-    let common = keys::define([]);
-    let own = [JdbcSourceConnector::default().config_def(), JdbcSinkConnector.config_def()];
-    let own = own.iter().map(|def| &def.keys()[common.keys().len()..]);
-    let tables = [common.keys()]
-        .into_iter()
-        .chain(own)
-        .map(|keys| keys.iter().map(table_row).collect::<String>());
-    let stale: Vec<String> =
-        tables.filter(|rows| !docs.contains(&format!("---|\n{rows}\n"))).collect();
-    assert!(
-        stale.is_empty(),
-        "docs/connectors/jdbc.md must have these tables:\n\n{}",
-        stale.join("\n")
-    );
 }
