@@ -8,8 +8,6 @@ use std::time::Duration;
 const BASE: Duration = Duration::from_millis(500);
 /// Longest wait.
 const MAX: Duration = Duration::from_secs(60);
-/// Doublings after which the longest wait is surely reached.
-const MAX_DOUBLINGS: u32 = 10;
 /// Objects remembered at once; one past it is tried again after the first wait.
 const MAX_OBJECTS: usize = 100_000;
 
@@ -21,8 +19,8 @@ impl Backoff {
     /// Counts a failure. Returns the failures in a row and the wait, with up to a quarter of jitter.
     pub(crate) fn failed(&self, uid: &str) -> (u32, Duration) {
         let failures = self.count(uid);
-        let wait = BASE.saturating_mul(1 << (failures - 1).min(MAX_DOUBLINGS)).min(MAX);
-        (failures, wait.mul_f64(1.0 + fastrand::f64() / 4.0))
+        let wait = backoff::Backoff::new(BASE, MAX).delay(failures - 1);
+        (failures, backoff::jitter(wait, 1.0..1.25))
     }
 
     /// Forgets an object's failures.

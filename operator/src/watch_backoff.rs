@@ -7,7 +7,7 @@
 
 use std::time::Duration;
 
-use kube::runtime::utils::Backoff;
+use backoff::{Backoff, jitter};
 
 /// First wait.
 const MIN: Duration = Duration::from_millis(250);
@@ -16,11 +16,11 @@ const MAX: Duration = Duration::from_secs(2);
 
 /// Doubles from [`MIN`] to [`MAX`] while watches fail, with up to a quarter of jitter.
 #[derive(Debug)]
-pub(crate) struct WatchBackoff(Duration);
+pub(crate) struct WatchBackoff(Backoff);
 
 impl Default for WatchBackoff {
     fn default() -> Self {
-        Self(MIN)
+        Self(Backoff::new(MIN, MAX))
     }
 }
 
@@ -28,20 +28,20 @@ impl Iterator for WatchBackoff {
     type Item = Duration;
 
     fn next(&mut self) -> Option<Duration> {
-        let wait = self.0;
-        self.0 = wait.saturating_mul(2).min(MAX);
-        Some(wait.mul_f64(1.0 + fastrand::f64() / 4.0))
+        Some(jitter(self.0.next_delay(), 1.0..1.25))
     }
 }
 
-impl Backoff for WatchBackoff {
+impl kube::runtime::utils::Backoff for WatchBackoff {
     fn reset(&mut self) {
-        *self = Self::default();
+        self.0.reset();
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use kube::runtime::utils::Backoff as _;
+
     use super::*;
 
     #[test]

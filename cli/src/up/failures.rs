@@ -1,7 +1,9 @@
 //! Changes that failed: when each is tried again, and what is shown meanwhile.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, Instant};
+use std::time::Instant;
+
+use backoff::Backoff;
 
 use super::action::Action;
 use super::apply::ApplyError;
@@ -10,8 +12,7 @@ use super::object::{Kind, ObjectKey, Place, Refusal};
 use super::status::Status;
 
 /// First pause before a change that failed is tried again; it doubles.
-const RETRY_FIRST: Duration = Duration::from_millis(500);
-const RETRY_MAX: Duration = Duration::from_secs(30);
+const BACKOFF: Backoff = Backoff::from_millis(500, 30_000);
 /// A change that could work later is called stalled after so many tries.
 const PATIENCE: u32 = 6;
 
@@ -68,7 +69,7 @@ impl Failures {
         let shown = action.to_string();
         let before = self.0.get(&key).filter(|failure| failure.action == shown);
         let tries = before.map_or(0, |failure| failure.tries).saturating_add(1);
-        let pause = RETRY_FIRST.saturating_mul(1 << tries.min(10)).min(RETRY_MAX);
+        let pause = BACKOFF.delay(tries);
         // A restart disturbs everything: it is tried again only when the files change.
         let is_restart = action.is_restart();
         let next = (!is_restart).then(|| now + pause);

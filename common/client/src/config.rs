@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use backoff::{Backoff, jitter};
+
 /// Why a list of addresses cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {
@@ -87,9 +89,9 @@ impl ClientConfig {
 
     /// Pause before try `attempt` (0 = the first repetition): doubling, ±20 %.
     pub(crate) fn backoff(&self, attempt: u32) -> Duration {
-        let exact = f64::from(self.retry_backoff_ms) * 2_f64.powi(attempt.min(20) as i32);
-        let capped = exact.min(f64::from(self.retry_backoff_max_ms.max(self.retry_backoff_ms)));
-        Duration::from_secs_f64(capped * (0.8 + 0.4 * fastrand::f64()) / 1000.0)
+        let max = self.retry_backoff_max_ms.max(self.retry_backoff_ms);
+        let backoff = Backoff::from_millis(self.retry_backoff_ms.into(), max.into());
+        jitter(backoff.delay(attempt), 0.8..1.2)
     }
 }
 

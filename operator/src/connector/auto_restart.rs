@@ -1,10 +1,11 @@
 //! Pure: when to restart a connector or task that has failed for good. After an error that may pass, its worker starts it again by itself.
 
+use backoff::Backoff;
 use crds::connector::details::AutoRestart;
 use k8s_openapi::jiff::Timestamp;
 
 /// The first restart comes at once. The wait after it doubles with each restart, up to the longest.
-const FIRST_WAIT_S: i64 = 10;
+const BACKOFF: Backoff = Backoff::from_millis(10_000, LONGEST_WAIT_S as u64 * 1000);
 const LONGEST_WAIT_S: i64 = 600;
 
 /// Whether to restart now; `restarts` then counts it. They are forgotten once the last one has helped for the longest wait.
@@ -17,8 +18,7 @@ pub(super) fn is_due(restarts: &mut Option<AutoRestart>, has_failed: bool, now: 
         return false;
     }
     let doublings = u32::try_from(count.saturating_sub(1)).unwrap_or(0);
-    let wait_s = FIRST_WAIT_S.saturating_mul(2_i64.saturating_pow(doublings));
-    let is_due = has_waited(wait_s.min(LONGEST_WAIT_S));
+    let is_due = has_waited(BACKOFF.delay(doublings).as_secs() as i64);
     if is_due {
         *restarts = Some(AutoRestart { count: count.saturating_add(1), last: now.to_string() });
     }

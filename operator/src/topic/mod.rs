@@ -160,7 +160,7 @@ fn outcome(
     };
     let verdict = verdict::keep_ready(&status.conditions, object.metadata.generation, verdict);
     let again = match &verdict {
-        Verdict::Ready(..) => resync.mul_f64(0.8 + 0.4 * fastrand::f64()),
+        Verdict::Ready(..) => backoff::jitter(resync, 0.8..1.2),
         Verdict::Working(Reason::Applying, _) => Duration::from_millis(50),
         Verdict::Working(Reason::Reassigning, _) => MOVING,
         Verdict::Working(..) => POLL,

@@ -81,7 +81,7 @@ fn status_of(object: &User) -> UserStatus {
 
 fn outcome(verdict: Verdict, status: UserStatus) -> Outcome<UserStatus> {
     let mut again = match &verdict {
-        Verdict::Ready(..) => RESYNC.mul_f64(0.8 + 0.4 * fastrand::f64()),
+        Verdict::Ready(..) => backoff::jitter(RESYNC, 0.8..1.2),
         Verdict::Working(Reason::Applying | Reason::Deleting, _) => APPLYING,
         Verdict::Working(..) => POLL,
         Verdict::Stalled(..) => STALLED,

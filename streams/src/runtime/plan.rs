@@ -5,6 +5,7 @@ use super::partitions::NotCopartitioned;
 use super::status::WorkerState;
 use super::{internal_topics, limits};
 use crate::topology::Topology;
+use backoff::Backoff;
 use client::{Admin, ClientError, TopicDescription};
 use protocol::{Str, Uuid};
 use std::collections::BTreeMap;
@@ -95,7 +96,7 @@ async fn wait_for_topics(
     names.extend(topology.sink_topics().iter().map(ToString::to_string));
     names.sort();
     names.dedup();
-    let mut pause = FIRST_PAUSE;
+    let mut backoff = Backoff::new(FIRST_PAUSE, LONGEST_PAUSE);
     loop {
         let described = admin.describe_topics(&names).await?;
         let missing: Vec<String> = described
@@ -114,7 +115,6 @@ async fn wait_for_topics(
         let (noun, pronoun) = if missing.len() == 1 { ("topic", "it") } else { ("topics", "them") };
         let message = format!("waiting for the {noun} {}: create {pronoun}", missing.join(" and "));
         board.set_state(WorkerState::Created, Some(message));
-        tokio::time::sleep(pause).await;
-        pause = (pause * 2).min(LONGEST_PAUSE);
+        tokio::time::sleep(backoff.next_delay()).await;
     }
 }

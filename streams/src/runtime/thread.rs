@@ -14,6 +14,7 @@ use super::status::WorkerState;
 use super::tasks::Tasks;
 use super::workshop::Workshop;
 use crate::topology::Guarantee;
+use backoff::Backoff;
 use parking_lot::Mutex;
 use protocol::Str;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,8 +24,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 /// First and longest pause after a session failed.
-const FIRST_PAUSE: Duration = Duration::from_millis(500);
-const LONGEST_PAUSE: Duration = Duration::from_secs(10);
+const BACKOFF: Backoff = Backoff::from_millis(500, 10_000);
 /// A session that lasted so long begins a new row of pauses.
 const STEADY: Duration = Duration::from_secs(60);
 
@@ -67,7 +67,7 @@ impl StreamThread {
         if topology.guarantee() == Some(Guarantee::AtLeastOnce) && !topology.stores().is_empty() {
             tracing::info!(%app, "under at_least_once, state can become wrong if a changelog is compacted after a crash");
         }
-        let mut pause = FIRST_PAUSE;
+        let mut backoff = BACKOFF;
         while !self.workshop.stop.is_cancelled() {
             let began = Instant::now();
             match self.session() {
@@ -80,10 +80,9 @@ impl StreamThread {
                 Err(error) => self.prepare_next(error),
             }
             if began.elapsed() > STEADY {
-                pause = FIRST_PAUSE;
+                backoff.reset();
             }
-            self.sleep(pause);
-            pause = (pause * 2).min(LONGEST_PAUSE);
+            self.sleep(backoff.next_delay());
         }
         self.leave_group();
         board.remove_tasks();

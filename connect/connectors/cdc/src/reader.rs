@@ -2,13 +2,14 @@
 
 use std::time::{Duration, Instant};
 
+use backoff::Backoff;
+
 use crate::error::Failure;
 use crate::output::Output;
 use crate::settings::{Database, SnapshotMode};
 use crate::{mysql, postgres};
 
-const MIN_BACKOFF: Duration = Duration::from_millis(50);
-const MAX_BACKOFF: Duration = Duration::from_secs(10);
+const BACKOFF: Backoff = Backoff::from_millis(50, 10_000);
 
 /// An attempt that has lasted so long has worked, and the waits begin anew.
 const LONG_ATTEMPT: Duration = Duration::from_secs(30);
@@ -16,7 +17,7 @@ const LONG_ATTEMPT: Duration = Duration::from_secs(30);
 /// Ends without a failure only with `snapshot.mode=initial_only`.
 pub(crate) async fn run(mut output: Output) -> Result<(), Failure> {
     let shared = output.shared();
-    let (settings, mut backoff) = (&shared.settings, MIN_BACKOFF);
+    let (settings, mut retries) = (&shared.settings, 0_u32);
     while settings.snapshot != SnapshotMode::InitialOnly || output.needs_snapshot() {
         let began = Instant::now();
         let result = match &settings.database {
@@ -36,9 +37,8 @@ pub(crate) async fn run(mut output: Output) -> Result<(), Failure> {
         tracing::warn!(prefix = settings.prefix, failure, "failed to read changes; trying again");
         let server = &settings.server;
         shared.set_note(Some(format!("waits for {}:{}: {failure}", server.host, server.port)));
-        backoff =
-            if began.elapsed() > LONG_ATTEMPT { MIN_BACKOFF } else { MAX_BACKOFF.min(2 * backoff) };
-        tokio::time::sleep(backoff).await;
+        retries = if began.elapsed() > LONG_ATTEMPT { 0 } else { retries.saturating_add(1) };
+        tokio::time::sleep(BACKOFF.delay(retries)).await;
     }
     Ok(())
 }

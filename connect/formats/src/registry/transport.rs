@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use backoff::Backoff;
 use hyper::StatusCode;
 use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
@@ -58,7 +59,8 @@ impl Transport {
     ) -> Result<T, RegistryError> {
         let count = self.endpoints.len();
         let first = self.preferred.load(Ordering::Relaxed);
-        let (mut at, mut retries, mut wait) = (first, self.patience.retries, self.patience.wait);
+        let (mut at, mut retries) = (first, self.patience.retries);
+        let mut backoff = Backoff::new(self.patience.wait, self.patience.max_wait);
         loop {
             let answer = self.ask_one(&self.endpoints[at], path, body).await;
             if answer.is_ok() {
@@ -73,8 +75,8 @@ impl Transport {
                 let Some(left) = retries.checked_sub(1).filter(|_| !forbidden) else {
                     return answer;
                 };
-                tokio::time::sleep(wait.min(self.patience.max_wait)).await;
-                (retries, wait) = (left, wait.saturating_mul(2));
+                tokio::time::sleep(backoff.next_delay()).await;
+                retries = left;
             }
         }
     }

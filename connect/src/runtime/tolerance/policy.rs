@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use backoff::Backoff;
+
 use crate::config::Parsed;
 use crate::config::connector as keys;
 
@@ -35,8 +37,8 @@ impl ErrorPolicy {
 
     /// The pause after `failed` attempts, of which the first began `elapsed` ago; none when the time is up.
     pub fn delay(&self, failed: u32, elapsed: Duration) -> Option<Duration> {
-        let factor = 2u32.saturating_pow(failed.saturating_sub(1).min(20));
-        let delay = FIRST_RETRY_DELAY.saturating_mul(factor).min(self.retry_delay_max);
+        let backoff = Backoff::new(FIRST_RETRY_DELAY, self.retry_delay_max);
+        let delay = backoff.delay(failed.saturating_sub(1));
         let over = self.retry_timeout.is_some_and(|timeout| elapsed + delay > timeout);
         (!over).then_some(delay)
     }

@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use backoff::Backoff;
 use protocol::messages::consumer_group_heartbeat_request::TopicPartitions;
 use protocol::messages::consumer_group_heartbeat_response::Assignment as Assigned;
 use protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
@@ -53,7 +54,7 @@ impl Pace {
     /// How long to wait if there is nothing to say, after so many answers in a row that have changed nothing.
     pub(super) fn pause(&self, shared: &Shared, unchanged: u32) -> Duration {
         match self.failures {
-            0 => self.interval.min(FIRST_PAUSE * 2_u32.pow(unchanged.min(16))),
+            0 => Backoff::new(FIRST_PAUSE, self.interval).delay(unchanged),
             n => shared.coordinator.client.config().backoff(n - 1).min(self.interval),
         }
     }

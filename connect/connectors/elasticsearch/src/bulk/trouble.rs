@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use backoff::Backoff;
+
 const MIN_BACKOFF: Duration = Duration::from_millis(10);
 const MAX_BACKOFF: Duration = Duration::from_secs(5);
 
@@ -24,7 +26,7 @@ impl Trouble {
     ) -> Trouble {
         let (since, before) = old.map_or((now, 0), |old| (old.since, old.failures));
         let first = backoff.max(MIN_BACKOFF);
-        let wait = (first * (1 << before.min(10))).min(MAX_BACKOFF.max(first));
+        let wait = Backoff::new(first, MAX_BACKOFF.max(first)).delay(before);
         Trouble { since, why, failures: before.saturating_add(1), retry_at: now + wait }
     }
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use backoff::Backoff;
 use connect_api::config::Config;
 use connect_api::{ConnectError, SourceRecord, SourceTask, SourceTaskContext};
 use futures_util::future::BoxFuture;
@@ -16,8 +17,7 @@ use crate::keys::Names;
 
 const POLL_WAIT: Duration = Duration::from_millis(100);
 /// The wait before a connection doubles between these.
-const FIRST_BACKOFF: Duration = Duration::from_millis(100);
-const MAX_BACKOFF: Duration = Duration::from_secs(5);
+const BACKOFF: Backoff = Backoff::from_millis(100, 5_000);
 
 pub(super) struct JmsSourceTask {
     names: &'static Names,
@@ -33,7 +33,7 @@ struct Running {
     failure: Option<Failure>,
     /// Why the last connection ended or could not be made.
     reason: Option<String>,
-    backoff: Duration,
+    backoff: Backoff,
 }
 
 impl JmsSourceTask {
@@ -69,7 +69,7 @@ impl Running {
         if records.is_empty() {
             return self.failure.take().map_or(Ok(records), |failure| Err(self.recover(failure)));
         }
-        self.backoff = FIRST_BACKOFF;
+        self.backoff.reset();
         self.ledger.polled(records.len());
         Ok(records)
     }
@@ -81,8 +81,7 @@ impl Running {
             )),
             Failure::Passing(why) => {
                 self.ledger.connection_lost();
-                self.pump = Pump::start(Arc::clone(&self.settings), self.backoff);
-                self.backoff = MAX_BACKOFF.min(2 * self.backoff);
+                self.pump = Pump::start(Arc::clone(&self.settings), self.backoff.next_delay());
                 self.reason = Some(why.clone());
                 ConnectError::retriable(why)
             }
@@ -111,7 +110,7 @@ impl SourceTask for JmsSourceTask {
                 ledger: Ledger::default(),
                 failure: None,
                 reason: None,
-                backoff: FIRST_BACKOFF,
+                backoff: BACKOFF,
             });
             Ok(())
         })

@@ -2,8 +2,9 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
+use backoff::Backoff;
 use connect_api::ConnectError;
 use futures_util::StreamExt;
 use tokio::sync::watch;
@@ -23,8 +24,7 @@ use super::settings::Settings;
 const OPENED_AHEAD: usize = 16;
 
 /// The first and the longest wait after the store has failed.
-const FIRST_BACKOFF: Duration = Duration::from_millis(200);
-const MAX_BACKOFF: Duration = Duration::from_secs(10);
+const BACKOFF: Backoff = Backoff::from_millis(200, 10_000);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Status {
@@ -49,13 +49,13 @@ pub(super) struct Reader {
 impl Reader {
     pub(super) async fn run(mut self) -> Result<Infallible, ConnectError> {
         let mut schedule = Schedule::new(self.settings.poll_interval, self.settings.delay);
-        let mut backoff = FIRST_BACKOFF;
+        let mut backoff = BACKOFF;
         loop {
             let round = self.round(&mut schedule).await;
             self.batches.flush().await?;
             match round {
                 Ok((next, status)) => {
-                    backoff = FIRST_BACKOFF;
+                    backoff.reset();
                     self.status.send_replace(status);
                     tokio::time::sleep_until(next.into()).await;
                 }
@@ -63,8 +63,7 @@ impl Reader {
                 Err(failure) => {
                     tracing::warn!(%failure, "reading from the store has failed; trying again");
                     self.status.send_replace(Status::Failing(format!("trying again: {failure}")));
-                    tokio::time::sleep(backoff).await;
-                    backoff = MAX_BACKOFF.min(backoff * 2);
+                    tokio::time::sleep(backoff.next_delay()).await;
                 }
             }
         }
