@@ -1,13 +1,13 @@
 //! A proxy in front of a server, which a test can cut.
 
-use std::io::{Read as _, Write as _};
-use std::net::{IpAddr, Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::thread;
 use std::time::Duration;
 
 use anyhow::Result;
+use test_proxy::{Action, Direction, Framing, Proxy};
 
 /// How often a connection that carries nothing looks whether it may go on.
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
@@ -36,14 +36,12 @@ impl Link {
 
     /// The same on another address of this machine, such as the one by which pods reach it.
     pub fn on(address: IpAddr, server: SocketAddr) -> Result<Self> {
-        let listener = TcpListener::bind((address, 0))?;
-        let link = Self { address: listener.local_addr()?, carries: Arc::default() };
-        let accepting = link.clone();
-        thread::spawn(move || {
-            for client in listener.incoming().flatten() {
-                // The client sees its connection closed while the server is away.
-                accepting.connect(client, server).ok();
-            }
+        let proxy = Proxy::bind_to(address)?;
+        let link = Self { address: proxy.address(), carries: Arc::default() };
+        let shared = link.clone();
+        proxy.serve(server, Framing::Bytes, move |_| {
+            let link = shared.clone();
+            Some(move |direction, bytes: &mut Vec<u8>| link.filter(direction, bytes))
         });
         Ok(link)
     }
@@ -61,31 +59,11 @@ impl Link {
         self.carries.load(Ordering::SeqCst) == carries as u8
     }
 
-    fn connect(&self, client: TcpStream, server: SocketAddr) -> Result<()> {
-        let server = TcpStream::connect(server)?;
-        let requests = (client.try_clone()?, server.try_clone()?, false);
-        for (from, to, is_answer) in [requests, (server, client, true)] {
-            to.set_nodelay(true)?;
-            let link = self.clone();
-            thread::spawn(move || link.forward(from, to, is_answer));
+    fn filter(&self, direction: Direction, bytes: &[u8]) -> Action {
+        while self.does(Carries::Nothing) {
+            thread::sleep(LOOK_INTERVAL);
         }
-        Ok(())
-    }
-
-    fn forward(&self, mut from: TcpStream, mut to: TcpStream, is_answer: bool) {
-        let mut buffer = vec![0; 64 << 10];
-        loop {
-            let length = from.read(&mut buffer).unwrap_or(0);
-            while self.does(Carries::Nothing) {
-                thread::sleep(LOOK_INTERVAL);
-            }
-            let is_lost = is_answer && self.does(Carries::NoAnswers);
-            if length == 0 || is_lost || to.write_all(&buffer[..length]).is_err() {
-                // One that is closed already is as good.
-                to.shutdown(Shutdown::Both).ok();
-                from.shutdown(Shutdown::Both).ok();
-                return;
-            }
-        }
+        let is_lost = direction == Direction::Response && self.does(Carries::NoAnswers);
+        if bytes.is_empty() || is_lost { Action::Close } else { Action::Forward }
     }
 }

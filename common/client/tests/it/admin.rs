@@ -145,7 +145,7 @@ async fn the_cluster_is_described() {
 async fn a_deletion_that_is_repeated_spares_a_new_topic_of_the_same_name() {
     let cluster = Cluster::start().await;
     let topic = cluster.topic(1).await;
-    let proxy = Proxy::start(&cluster.bootstrap).await;
+    let proxy = Proxy::start(&cluster.bootstrap);
     proxy.lose_next(ApiKey::DeleteTopics);
     // Long enough to create the topic again before the request is repeated.
     let config = ClientConfig {

@@ -12,7 +12,7 @@ use crate::proxy::Proxy;
 async fn a_static_member_joins_though_the_answer_to_its_first_request_is_lost() {
     let cluster = Cluster::start().await;
     let (topic, group) = (cluster.topic(1).await, group_name());
-    let proxy = Proxy::start(&cluster.bootstrap).await;
+    let proxy = Proxy::start(&cluster.bootstrap);
     proxy.lose_next(ApiKey::ConsumerGroupHeartbeat);
     let named = ConsumerConfig { group_instance_id: Some("1".to_owned()), ..config(&group) };
     let consumer = join(&proxy.client(), &named, &topic);
@@ -35,7 +35,7 @@ async fn a_static_member_joins_though_the_answer_to_its_first_request_is_lost() 
 async fn a_topic_that_may_not_be_read_is_reported_and_costs_no_partitions() {
     let cluster = Cluster::start().await;
     let (topic, group) = (cluster.topic(1).await, group_name());
-    let proxy = Proxy::start(&cluster.bootstrap).await;
+    let proxy = Proxy::start(&cluster.bootstrap);
     let consumer = join(&proxy.client(), &config(&group), &topic);
     until(&[(&consumer, 1)]).await;
     consumer.take_rebalance_events();
@@ -60,7 +60,7 @@ async fn a_member_knows_how_long_its_group_waits_for_it() {
     ])
     .await;
     let topic = cluster.topic(1).await;
-    let proxy = Proxy::start(&cluster.bootstrap).await;
+    let proxy = Proxy::start(&cluster.bootstrap);
     proxy.lose_next(ApiKey::DescribeConfigs);
     let config = ConsumerConfig { session_timeout_ms: 3_600_000, ..config(&group_name()) };
     let client = Client::new(ClientConfig { request_timeout_ms: u32::MAX, ..proxy.config() });
@@ -81,7 +81,7 @@ async fn a_member_knows_how_long_its_group_waits_for_it() {
 async fn a_refused_commit_is_sent_again_only_for_partitions_that_the_member_has() {
     let cluster = Cluster::start().await;
     let (topic, config) = (cluster.topic(2).await, config(&group_name()));
-    let proxy = Proxy::start(&cluster.bootstrap).await;
+    let proxy = Proxy::start(&cluster.bootstrap);
     let consumers =
         (join(&proxy.client(), &config, &topic), join(&cluster.client(), &config, &topic));
     until(&[(&consumers.0, 1), (&consumers.1, 1)]).await;

@@ -55,7 +55,7 @@ async fn what_lingers_when_the_partitions_are_lost_is_not_written() {
 async fn nothing_is_written_while_the_membership_is_in_doubt() {
     let cluster = Cluster::start().await;
     let (client, topic) = (cluster.client(), cluster.topic(1).await);
-    let slow = Proxy::with_late_assignments(&cluster.bootstrap, Duration::from_millis(500)).await;
+    let slow = Proxy::with_late_assignments(&cluster.bootstrap, Duration::from_millis(500));
     let config = ConsumerConfig { group_id: Some(group_name()), ..from_start() };
     let consumer = Consumer::new(&slow.client(), config);
     consumer.subscribe(vec![topic.clone()]).unwrap();

@@ -172,7 +172,7 @@ async fn an_assignment_that_arrives_after_the_session_does_not_count() {
         heartbeat_interval_ms: 3_600_000,
         ..from_start()
     };
-    let slow = Proxy::with_late_assignments(&cluster.bootstrap, Duration::from_secs(7)).await;
+    let slow = Proxy::with_late_assignments(&cluster.bootstrap, Duration::from_secs(7));
     let consumer = Consumer::classic(&slow.client(), config);
     consumer.subscribe(vec![topic]).unwrap();
     let assigned = async {

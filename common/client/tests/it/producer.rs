@@ -215,7 +215,7 @@ async fn a_small_buffer_makes_senders_wait_and_loses_nothing() {
 async fn idempotence_survives_a_network_that_breaks_off() {
     let cluster = Cluster::start().await;
     let topic = cluster.topic(2).await;
-    let proxy = Proxy::start(&cluster.bootstrap).await;
+    let proxy = Proxy::start(&cluster.bootstrap);
     let client = proxy.client();
     let config = ProducerConfig { batch_size_bytes: 400, linger_ms: 0, ..Default::default() };
     let producer = Producer::new(&client, config);

@@ -92,7 +92,7 @@ async fn a_member_that_was_replaced_while_it_was_stuck_does_not_join_again() {
 async fn a_new_member_whose_id_is_not_known_any_more_joins_with_another() {
     let cluster = Cluster::start().await;
     let (topic, group) = (cluster.topic(1).await, group_name());
-    let proxy = Proxy::start(&cluster.bootstrap).await;
+    let proxy = Proxy::start(&cluster.bootstrap);
     proxy.fence_next_member();
     start(&proxy.client(), config(&group), &topic).await;
 }

@@ -67,7 +67,7 @@ async fn offsets_of_a_deleted_topic_are_not_committed_for_the_next_one() {
 #[tokio::test]
 async fn nor_where_commits_name_topics_by_their_names() {
     let cluster = Cluster::start().await;
-    let older = Proxy::with_versions(&cluster.bootstrap, &[(ApiKey::OffsetCommit, 9)]).await;
+    let older = Proxy::with_versions(&cluster.bootstrap, &[(ApiKey::OffsetCommit, 9)]);
     offsets_count_for_the_topic_that_was_read(&cluster, &older.client()).await;
 }
 

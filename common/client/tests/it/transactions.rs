@@ -40,7 +40,7 @@ async fn committed_records_are_seen_and_aborted_ones_are_not() {
 #[tokio::test]
 async fn nor_are_they_in_a_cluster_that_has_not_finalized_the_second_protocol() {
     let cluster = Cluster::start().await;
-    let proxy = Proxy::without_features(&cluster.bootstrap).await;
+    let proxy = Proxy::without_features(&cluster.bootstrap);
     see_committed_only(&cluster, &proxy.client()).await;
 }
 
@@ -224,7 +224,7 @@ async fn committed_offsets_of_a_coordinator_that_does_not_know_transactions_are_
     let cluster = Cluster::start().await;
     let topic = cluster.topic(1).await;
     write(&cluster.client(), &topic, 0, &numbered(5)).await;
-    let old = Proxy::with_versions(&cluster.bootstrap, &[(ApiKey::OffsetFetch, 6)]).await;
+    let old = Proxy::with_versions(&cluster.bootstrap, &[(ApiKey::OffsetFetch, 6)]);
     let config = ConsumerConfig { group_id: Some(group_name()), ..committed_only() };
     let consumer = Consumer::new(&old.client(), config);
     consumer.assign(vec![TopicPartition::new(topic, 0)]);

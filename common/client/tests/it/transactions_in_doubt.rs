@@ -42,14 +42,14 @@ async fn survive_a_broken_network(cluster: &Cluster, proxy: Proxy) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn transactions_survive_a_network_that_breaks_off() {
     let cluster = Cluster::start().await;
-    let proxy = Proxy::start(&cluster.bootstrap).await;
+    let proxy = Proxy::start(&cluster.bootstrap);
     survive_a_broken_network(&cluster, proxy).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn and_so_do_those_of_the_first_protocol() {
     let cluster = Cluster::of_first_protocol().await;
-    let proxy = Proxy::start(&cluster.bootstrap).await;
+    let proxy = Proxy::start(&cluster.bootstrap);
     survive_a_broken_network(&cluster, proxy).await;
 }
 
@@ -99,13 +99,13 @@ async fn survive_doubtful_answers(cluster: &Cluster, proxy: Proxy) {
 #[tokio::test]
 async fn answers_that_are_lost_or_wrong_change_nothing() {
     let cluster = Cluster::start().await;
-    let proxy = Proxy::start(&cluster.bootstrap).await;
+    let proxy = Proxy::start(&cluster.bootstrap);
     survive_doubtful_answers(&cluster, proxy).await;
 }
 
 #[tokio::test]
 async fn nor_do_they_in_the_first_protocol() {
     let cluster = Cluster::of_first_protocol().await;
-    let proxy = Proxy::start(&cluster.bootstrap).await;
+    let proxy = Proxy::start(&cluster.bootstrap);
     survive_doubtful_answers(&cluster, proxy).await;
 }

@@ -42,7 +42,7 @@ async fn check_committed(cluster: &Cluster, topic: &str, want: &[&str]) {
 async fn a_commit_that_a_broker_does_not_answer_is_repeated_by_the_caller() {
     let cluster = Cluster::start().await;
     let topic = cluster.topic(1).await;
-    let proxy = Proxy::start(&cluster.bootstrap).await;
+    let proxy = Proxy::start(&cluster.bootstrap);
     // The call ends when its own time is up.
     let client = Client::new(ClientConfig { request_timeout_ms: u32::MAX, ..proxy.config() });
     let producer = impatient(&client, &topic).await;
@@ -63,7 +63,7 @@ async fn a_commit_that_a_broker_does_not_answer_is_repeated_by_the_caller() {
 async fn closing_finishes_a_commit_that_the_caller_has_not_waited_for() {
     let cluster = Cluster::start().await;
     let topic = cluster.topic(1).await;
-    let proxy = Proxy::start(&cluster.bootstrap).await;
+    let proxy = Proxy::start(&cluster.bootstrap);
     let producer = ready(&proxy.client(), &topic).await;
     producer.begin_transaction().await.unwrap();
     send(&producer, &topic, &["committed".to_owned()]).await;
@@ -79,7 +79,7 @@ async fn closing_finishes_a_commit_that_the_caller_has_not_waited_for() {
 async fn a_caller_that_stops_waiting_for_offsets_cannot_commit_without_them() {
     let cluster = Cluster::start().await;
     let topic = cluster.topic(1).await;
-    let proxy = Proxy::start(&cluster.bootstrap).await;
+    let proxy = Proxy::start(&cluster.bootstrap);
     let producer = ready(&proxy.client(), &topic).await;
     producer.begin_transaction().await.unwrap();
     proxy.lose(ApiKey::TxnOffsetCommit, u32::MAX);
@@ -99,7 +99,7 @@ async fn a_caller_that_stops_waiting_for_offsets_cannot_commit_without_them() {
 async fn a_partition_whose_addition_was_not_answered_costs_the_transaction_only() {
     let cluster = Cluster::of_first_protocol().await;
     let topic = cluster.topic(1).await;
-    let proxy = Proxy::start(&cluster.bootstrap).await;
+    let proxy = Proxy::start(&cluster.bootstrap);
     let producer = impatient(&proxy.client(), &topic).await;
     producer.begin_transaction().await.unwrap();
     proxy.lose(ApiKey::AddPartitionsToTxn, u32::MAX);
@@ -115,7 +115,7 @@ async fn a_partition_whose_addition_was_not_answered_costs_the_transaction_only(
 async fn nor_does_a_group_whose_addition_was_not_answered() {
     let cluster = Cluster::of_first_protocol().await;
     let topic = cluster.topic(1).await;
-    let proxy = Proxy::start(&cluster.bootstrap).await;
+    let proxy = Proxy::start(&cluster.bootstrap);
     let producer = impatient(&proxy.client(), &topic).await;
     producer.begin_transaction().await.unwrap();
     proxy.lose(ApiKey::AddOffsetsToTxn, u32::MAX);
@@ -133,7 +133,7 @@ async fn nor_does_a_group_whose_addition_was_not_answered() {
 async fn a_group_that_may_not_be_used_costs_the_transaction_only() {
     let cluster = Cluster::start().await;
     let topic = cluster.topic(1).await;
-    let proxy = Proxy::start(&cluster.bootstrap).await;
+    let proxy = Proxy::start(&cluster.bootstrap);
     let producer = ready(&proxy.client(), &topic).await;
     producer.begin_transaction().await.unwrap();
     proxy.fail_next(ApiKey::FindCoordinator, ErrorCode::GROUP_AUTHORIZATION_FAILED);

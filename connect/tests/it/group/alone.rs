@@ -37,7 +37,7 @@ async fn tasks_go_on_after_the_broker_was_away_for_longer_than_the_session() {
 #[tokio::test(flavor = "multi_thread")]
 async fn tasks_go_on_after_the_worker_was_expelled() {
     let platform = Platform::without_worker().await;
-    let proxy = Proxy::start(platform.bootstrap().parse().unwrap()).await;
+    let proxy = Proxy::start(platform.bootstrap().parse().unwrap());
     let mut config = member_config(&platform);
     config.bootstrap = proxy.address.to_string();
     let worker = join(config.clone()).await;

@@ -44,7 +44,7 @@ async fn committed(platform: &Platform, count: usize) -> Vec<String> {
 #[tokio::test(flavor = "multi_thread")]
 async fn each_line_comes_once_though_its_worker_is_cut_off() {
     let platform = Platform::without_worker().await;
-    let proxy = Proxy::start(platform.bootstrap().parse().unwrap()).await;
+    let proxy = Proxy::start(platform.bootstrap().parse().unwrap());
     let leader =
         join(WorkerConfig { bootstrap: proxy.address.to_string(), ..exactly_once(&platform) })
             .await;

@@ -12,7 +12,7 @@ use crate::support::{Platform, eventually};
 #[tokio::test(flavor = "multi_thread")]
 async fn a_former_leader_does_not_send_what_it_could_not_write() {
     let platform = Platform::without_worker().await;
-    let proxy = Proxy::start(platform.bootstrap().parse().unwrap()).await;
+    let proxy = Proxy::start(platform.bootstrap().parse().unwrap());
     let bootstrap = proxy.address.to_string();
     let former = join(WorkerConfig { bootstrap, ..member_config(&platform) }).await;
     let next = join(member_config(&platform)).await;

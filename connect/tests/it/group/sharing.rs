@@ -40,7 +40,7 @@ async fn workers_share_tasks_as_they_join_and_leave() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_that_is_cut_off_stops_its_tasks_before_others_start_them() {
     let platform = Platform::without_worker().await;
-    let proxy = Proxy::start(platform.bootstrap().parse().unwrap()).await;
+    let proxy = Proxy::start(platform.bootstrap().parse().unwrap());
     let mut config = member_config(&platform);
     config.bootstrap = proxy.address.to_string();
     let leader = join(config).await;

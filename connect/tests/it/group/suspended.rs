@@ -20,7 +20,7 @@ impl Alone {
     async fn start(properties: &[(&str, &str)]) -> Alone {
         let platform =
             Platform::with_broker_configs(&[("group.min.session.timeout.ms", "1000")]).await;
-        let proxy = Proxy::holding(platform.bootstrap().parse().unwrap()).await;
+        let proxy = Proxy::holding(platform.bootstrap().parse().unwrap());
         let mut config =
             WorkerConfig { bootstrap: proxy.address.to_string(), ..member_config(&platform) };
         for (key, value) in [("session.timeout.ms", "3000")].iter().chain(properties) {

@@ -4,13 +4,12 @@
 //! packets for a while.
 
 use std::fs;
-use std::io::{Read as _, Write as _};
-use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Arc, Condvar, Mutex};
-use std::thread;
 
 use anyhow::Result;
+use test_proxy::{Action, Framing, Proxy};
 
 #[derive(Clone, Default)]
 pub(super) struct Network(Arc<(Mutex<Option<Victim>>, Condvar)>);
@@ -26,13 +25,14 @@ pub(super) struct Victim {
 impl Network {
     /// Returns an address that leads to `target` until the test's process ends.
     pub(super) fn proxy(&self, target: SocketAddr) -> Result<SocketAddr> {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
-        let (address, network) = (listener.local_addr()?, self.clone());
-        thread::spawn(move || {
-            for client in listener.incoming().flatten() {
-                // The client sees its connection closed while the target is away.
-                let _ = network.connect(client, target);
-            }
+        let proxy = Proxy::bind()?;
+        let (address, network) = (proxy.address(), self.clone());
+        proxy.serve(target, Framing::Bytes, move |client| {
+            let (network, spared) = (network.clone(), Mutex::default());
+            Some(move |_, _: &mut Vec<u8>| {
+                network.wait_while_cut(client, address, &spared);
+                Action::Forward
+            })
         });
         Ok(address)
     }
@@ -43,34 +43,19 @@ impl Network {
         self.0.1.notify_all();
     }
 
-    fn connect(&self, client: TcpStream, target: SocketAddr) -> Result<()> {
-        let server = TcpStream::connect(target)?;
-        let ends = (client.peer_addr()?, client.local_addr()?);
-        for (from, to) in [(client.try_clone()?, server.try_clone()?), (server, client)] {
-            to.set_nodelay(true)?;
-            let network = self.clone();
-            thread::spawn(move || network.forward(from, to, ends));
-        }
-        Ok(())
-    }
-
-    fn forward(&self, mut from: TcpStream, mut to: TcpStream, ends: (SocketAddr, SocketAddr)) {
-        let (client, proxy) = ends;
-        let (mut buffer, mut spared) = (vec![0; 16 << 10], None);
-        loop {
-            let length = from.read(&mut buffer).unwrap_or(0);
-            let now = *self.0.0.lock().unwrap();
-            if let Some(victim) = now.filter(|_| now != spared) {
-                if victim.proxy == proxy || may_have_connected(victim.pid, client, proxy) {
-                    drop(self.0.1.wait_while(self.0.0.lock().unwrap(), |cut| *cut == now));
-                } else {
-                    spared = now;
-                }
-            }
-            if length == 0 || to.write_all(&buffer[..length]).is_err() {
-                let _ = to.shutdown(Shutdown::Write);
-                return;
-            }
+    /// `spared` caches the last victim that does not own this connection.
+    fn wait_while_cut(
+        &self,
+        client: SocketAddr,
+        proxy: SocketAddr,
+        spared: &Mutex<Option<Victim>>,
+    ) {
+        let now = *self.0.0.lock().unwrap();
+        let Some(victim) = now.filter(|_| now != *spared.lock().unwrap()) else { return };
+        if victim.proxy == proxy || may_have_connected(victim.pid, client, proxy) {
+            drop(self.0.1.wait_while(self.0.0.lock().unwrap(), |cut| *cut == now));
+        } else {
+            *spared.lock().unwrap() = now;
         }
     }
 }

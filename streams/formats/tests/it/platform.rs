@@ -16,8 +16,7 @@ use streams::{
 };
 use streams_formats::{AppFormats, Language, SchemaRegistry};
 use tempfile::TempDir;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
+use test_proxy::{Action, Direction, Framing};
 
 const LIMIT: Duration = Duration::from_secs(90);
 const PARTITIONS: i32 = 3;
@@ -64,15 +63,13 @@ impl Platform {
         let mut config = RegistryConfig::new(&broker.bootstrap());
         config.listen = ([127, 0, 0, 1], 0).into();
         let registry = Registry::start(config).await.unwrap();
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let proxy_url = format!("http://{}", listener.local_addr().unwrap());
+        let relay = test_proxy::Proxy::bind().unwrap();
+        let proxy_url = format!("http://{}", relay.address());
         let (proxy, address) = (Arc::<Mutex<Proxy>>::default(), registry.addr());
         let shared = proxy.clone();
-        tokio::spawn(async move {
-            while let Ok((from, _)) = listener.accept().await {
-                let Ok(to) = TcpStream::connect(address).await else { return };
-                tokio::spawn(forward(from, to, shared.clone()));
-            }
+        relay.serve(address, Framing::Bytes, move |_| {
+            let proxy = shared.clone();
+            Some(move |direction, bytes: &mut Vec<u8>| filter(&proxy, direction, bytes))
         });
         let client = Client::new(ClientConfig::new(&broker.bootstrap()));
         let topics = topics.iter().map(|name| NewTopic::new(*name).with_partitions(PARTITIONS));
@@ -182,24 +179,17 @@ impl Platform {
     }
 }
 
-async fn forward(mut from: TcpStream, mut to: TcpStream, proxy: Arc<Mutex<Proxy>>) {
-    let ((mut requests, mut client), (mut answers, mut server)) = (from.split(), to.split());
-    let pass_on = async {
-        let mut buffer = [0; 4096];
-        while let Ok(length @ 1..) = requests.read(&mut buffer).await {
-            while proxy.lock().link == Link::Slow {
-                tokio::time::sleep(Duration::from_millis(10)).await;
-            }
-            if proxy.lock().link == Link::Down {
-                return;
-            }
-            proxy.lock().requests += &String::from_utf8_lossy(&buffer[..length]);
-            if server.write_all(&buffer[..length]).await.is_err() {
-                return;
-            }
+fn filter(proxy: &Mutex<Proxy>, direction: Direction, bytes: &[u8]) -> Action {
+    if direction == Direction::Request {
+        while proxy.lock().link == Link::Slow {
+            std::thread::sleep(Duration::from_millis(10));
         }
-    };
-    tokio::select! { () = pass_on => {}, _ = tokio::io::copy(&mut answers, &mut client) => {} }
+        if proxy.lock().link == Link::Down {
+            return Action::Close;
+        }
+        proxy.lock().requests += &String::from_utf8_lossy(bytes);
+    }
+    if bytes.is_empty() { Action::Close } else { Action::Forward }
 }
 
 pub(crate) async fn wait_for(worker: &WorkerHandle, wanted: impl Fn(&WorkerStatus) -> bool) {

@@ -61,8 +61,7 @@ async fn crash_compact_and_restore() {
     let kill = Kill { at: (Step::Changelogs, Moment::After), spared: 0 };
     let proxy = Proxy::start(cluster.bootstrap().parse().unwrap(), kill, |proxy| {
         Process(spawn_example("word_count", &proxy.to_string(), dir.path()))
-    })
-    .await;
+    });
     while proxy.killed_at().is_none() {
         sleep(PAUSE).await;
     }

@@ -49,7 +49,7 @@ impl Run {
     /// Gives a worker input until it is killed, and returns where that was.
     async fn live(&mut self, kill: Kill) -> (Step, Moment) {
         let broker = self.cluster.bootstrap().parse().unwrap();
-        let proxy = Proxy::start(broker, kill, |proxy| self.spawn(&proxy.to_string())).await;
+        let proxy = Proxy::start(broker, kill, |proxy| self.spawn(&proxy.to_string()));
         self.cluster.produce(self.model.more_input()).await;
         loop {
             sleep(PAUSE).await;

@@ -3,12 +3,10 @@
 use super::step::Step;
 use bytes::Bytes;
 use parking_lot::Mutex;
-use std::io::Result;
 use std::net::SocketAddr;
 use std::process::Child;
 use std::sync::Arc;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
+use test_proxy::{Action, Direction, Framing};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Moment {
@@ -63,28 +61,25 @@ impl State {
 /// For one worker process.
 pub(super) struct Proxy {
     state: Arc<Mutex<State>>,
-    listener: tokio::task::JoinHandle<()>,
+    relay: test_proxy::Proxy,
 }
 
 impl Proxy {
     /// `spawn` starts the worker with the proxy's address.
-    pub(super) async fn start(
+    pub(super) fn start(
         broker: SocketAddr,
         kill: Kill,
         spawn: impl FnOnce(SocketAddr) -> Process,
     ) -> Proxy {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = listener.local_addr().unwrap();
+        let relay = test_proxy::Proxy::bind().unwrap();
+        let address = relay.address();
         let worker = Some((spawn(address), kill));
         let state = Arc::new(Mutex::new(State { worker, ..State::default() }));
         let shared = Arc::clone(&state);
-        let listener = tokio::spawn(async move {
-            let mut connections = tokio::task::JoinSet::new();
-            while let Ok((worker, _)) = listener.accept().await {
-                connections.spawn(relay(worker, (broker, address), Arc::clone(&shared)));
-            }
+        relay.serve(broker, Framing::KafkaSequential, move |_| {
+            Some(filter(broker, address, Arc::clone(&shared)))
         });
-        Proxy { state, listener }
+        Proxy { state, relay }
     }
 
     pub(super) fn has_results(&self) -> bool {
@@ -99,47 +94,29 @@ impl Proxy {
 
 impl Drop for Proxy {
     fn drop(&mut self) {
-        self.listener.abort();
         self.state.lock().worker = None;
+        self.relay.disconnect();
     }
 }
 
 /// Passes on one request and its answer at a time. Where an answer names the broker, it names the proxy instead.
-async fn relay(
-    mut worker: TcpStream,
-    (broker, own): (SocketAddr, SocketAddr),
+fn filter(
+    broker: SocketAddr,
+    own: SocketAddr,
     state: Arc<Mutex<State>>,
-) -> Result<()> {
-    let encode = |at: SocketAddr| [&b"127.0.0.1"[..], &u32::from(at.port()).to_be_bytes()].concat();
-    let (old, new) = (encode(broker), encode(own));
-    let mut broker = TcpStream::connect(broker).await?;
-    worker.set_nodelay(true)?;
-    broker.set_nodelay(true)?;
-    loop {
-        let request = Bytes::from(read_frame(&mut worker).await?);
-        let step = Step::of(&request);
-        if step.is_some_and(|step| state.lock().reach(step, Moment::Before)) {
-            return Ok(());
-        }
-        write_frame(&mut broker, &request).await?;
-        let mut answer = read_frame(&mut broker).await?;
-        let done = step.filter(|_| Step::is_carried_out(&request, answer.clone().into()));
-        if done.is_some_and(|step| state.lock().reach(step, Moment::After)) {
-            return Ok(());
-        }
-        while let Some(at) = answer.windows(old.len()).position(|bytes| bytes == old) {
-            answer[at..at + new.len()].copy_from_slice(&new);
-        }
-        write_frame(&mut worker, &answer).await?;
+) -> impl Fn(Direction, &mut Vec<u8>) -> Action {
+    let request = Mutex::new(Bytes::new());
+    move |direction, frame| {
+        let mut request = request.lock();
+        let (step, moment) = if direction == Direction::Request {
+            *request = frame.clone().into();
+            (Step::of(&request), Moment::Before)
+        } else {
+            test_proxy::redirect(frame, broker, own);
+            let is_done = |_: &Step| Step::is_carried_out(&request, frame.clone().into());
+            (Step::of(&request).filter(is_done), Moment::After)
+        };
+        let is_killed = step.is_some_and(|step| state.lock().reach(step, moment));
+        if is_killed { Action::Close } else { Action::Forward }
     }
-}
-
-async fn read_frame(socket: &mut TcpStream) -> Result<Vec<u8>> {
-    let mut frame = vec![0; socket.read_u32().await? as usize];
-    socket.read_exact(&mut frame).await?;
-    Ok(frame)
-}
-
-async fn write_frame(socket: &mut TcpStream, frame: &[u8]) -> Result<()> {
-    socket.write_all(&[&(frame.len() as u32).to_be_bytes(), frame].concat()).await
 }

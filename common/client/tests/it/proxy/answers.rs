@@ -16,7 +16,7 @@ use protocol::{ApiKey, ErrorCode};
 use super::State;
 
 /// What the client gets in the place of an answer to a request of this API, version and correlation id.
-pub(super) async fn changed(
+pub(super) fn changed(
     frame: Vec<u8>,
     (api, version, id): (ApiKey, i16, i32),
     state: &State,
@@ -25,7 +25,7 @@ pub(super) async fn changed(
         ApiKey::Metadata => redirect(frame, version, state),
         ApiKey::ApiVersions => limit_versions(frame, version, state),
         ApiKey::SyncGroup => {
-            tokio::time::sleep(state.assignment_delay).await;
+            std::thread::sleep(state.assignment_delay);
             if state.fence_member.swap(false, Ordering::SeqCst) {
                 let error_code = ErrorCode::FENCED_INSTANCE_ID.0;
                 let refusal = SyncGroupResponse { error_code, ..Default::default() };

@@ -12,7 +12,7 @@ use std::time::Duration;
 use client::{Client, ClientConfig};
 use parking_lot::Mutex;
 use protocol::{ApiKey, ErrorCode};
-use tokio::net::TcpListener;
+use test_proxy::Framing;
 
 /// No cut is due.
 const NEVER: i64 = i64::MAX / 2;
@@ -34,7 +34,6 @@ struct State {
     hanging: Mutex<Option<ApiKey>>,
     /// The next assignment is refused: the coordinator knows another member by the instance id.
     fence_member: AtomicBool,
-    broker: String,
     host: String,
     port: u16,
     /// Highest versions of APIs that the broker is made to speak.
@@ -47,33 +46,33 @@ struct State {
 
 impl Proxy {
     /// Listens, and passes on to the broker. Metadata is changed on the way so that the client comes back here.
-    pub(crate) async fn start(broker: &str) -> Self {
-        Self::with_versions(broker, &[]).await
+    pub(crate) fn start(broker: &str) -> Self {
+        Self::with_versions(broker, &[])
     }
 
     /// As [`Proxy::start`]; of some APIs the client is told that the broker speaks no higher versions than these.
-    pub(crate) async fn with_versions(broker: &str, highest: &[(ApiKey, i16)]) -> Self {
-        Self::listen(broker, highest, Duration::ZERO, false).await
+    pub(crate) fn with_versions(broker: &str, highest: &[(ApiKey, i16)]) -> Self {
+        Self::listen(broker, highest, Duration::ZERO, false)
     }
 
     /// As [`Proxy::start`]; the client is told that the cluster has finalized no feature.
-    pub(crate) async fn without_features(broker: &str) -> Self {
-        Self::listen(broker, &[], Duration::ZERO, true).await
+    pub(crate) fn without_features(broker: &str) -> Self {
+        Self::listen(broker, &[], Duration::ZERO, true)
     }
 
     /// As [`Proxy::start`]; the answers to SyncGroup take this long.
-    pub(crate) async fn with_late_assignments(broker: &str, delay: Duration) -> Self {
-        Self::listen(broker, &[], delay, false).await
+    pub(crate) fn with_late_assignments(broker: &str, delay: Duration) -> Self {
+        Self::listen(broker, &[], delay, false)
     }
 
-    async fn listen(
+    fn listen(
         broker: &str,
         highest: &[(ApiKey, i16)],
         assignment_delay: Duration,
         no_features: bool,
     ) -> Self {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = listener.local_addr().unwrap();
+        let relay = test_proxy::Proxy::bind().unwrap();
+        let address = relay.address();
         let state = Arc::new(State {
             budget: AtomicI64::new(NEVER),
             cuts: AtomicU64::new(0),
@@ -81,7 +80,6 @@ impl Proxy {
             failing: Mutex::new(None),
             hanging: Mutex::new(None),
             fence_member: AtomicBool::new(false),
-            broker: broker.to_owned(),
             host: address.ip().to_string(),
             port: address.port(),
             highest: highest.to_vec(),
@@ -89,11 +87,7 @@ impl Proxy {
             assignment_delay,
         });
         let shared = Arc::clone(&state);
-        tokio::spawn(async move {
-            while let Ok((socket, _)) = listener.accept().await {
-                tokio::spawn(pass::pass(socket, Arc::clone(&shared)));
-            }
-        });
+        relay.serve(broker.to_owned(), Framing::Kafka, move |_| Some(pass::filter(shared.clone())));
         Self { address: address.to_string(), state }
     }
 
