@@ -18,9 +18,20 @@ impl ConfigProblem {
         ConfigProblem { key: key.to_owned(), message }
     }
 
+    /// Converts the result of a check into the return value of [`crate::Connector::validate`].
+    pub fn list<T>(checked: Result<T, ConfigProblem>) -> Vec<(String, String)> {
+        checked.err().map(|problem| (problem.key, problem.message)).into_iter().collect()
+    }
+
     /// The first problem as the reason why a connector or task cannot start.
     pub fn first(problems: Vec<ConfigProblem>) -> ConnectError {
         let problem = problems.into_iter().next();
         ConnectError::fatal(problem.map(|problem| problem.message).unwrap_or_default())
+    }
+}
+
+impl From<ConfigProblem> for ConnectError {
+    fn from(problem: ConfigProblem) -> Self {
+        ConnectError::Fatal(problem.message)
     }
 }

@@ -1,10 +1,9 @@
 //! The connector. A log has one reader, so there is one task.
 
-use connect_api::config::{Config, ConfigDef};
+use connect_api::config::{Config, ConfigDef, ConfigProblem};
 use connect_api::{
     ConnectError, Connector, ExactlyOnceSupport, OffsetMap, SourceConnector, SourceTask,
 };
-use connect_databases::keys::Problem;
 
 use crate::error::{ANSWER_TIMEOUT, Failure, within};
 use crate::position::Position;
@@ -21,14 +20,14 @@ impl Connector for CaptureConnector {
     }
 
     fn validate(&self, config: &Config) -> Vec<(String, String)> {
-        Problem::list(Settings::new(self.0, config))
+        ConfigProblem::list(Settings::new(self.0, config))
     }
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
-        Problem::list(Settings::new(self.0, config).and_then(|settings| {
+        ConfigProblem::list(Settings::new(self.0, config).and_then(|settings| {
             let checking = async || within(ANSWER_TIMEOUT / 2, check_server(&settings)).await;
             let checked = connect_databases::block_on(checking).map_err(Failure::from);
-            checked.flatten().map_err(|failure| Problem::new(keys::HOST, failure))
+            checked.flatten().map_err(|failure| ConfigProblem::invalid(keys::HOST, failure))
         }))
     }
 

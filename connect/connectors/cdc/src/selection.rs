@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-use connect_databases::keys::{Problem, Values};
+use connect_api::config::ConfigProblem;
+use connect_databases::keys::Values;
 use connect_transforms::java::Regex;
 
 use crate::error::Failure;
@@ -28,14 +29,14 @@ struct Patterns(Vec<Regex>);
 
 impl Patterns {
     /// `\,` is a comma within an expression.
-    fn new(key: &str, list: &str) -> Result<Patterns, Problem> {
+    fn new(key: &str, list: &str) -> Result<Patterns, ConfigProblem> {
         let list = list.replace("\\,", "\0");
         let items = list.split(',').map(str::trim).filter(|item| !item.is_empty());
         let read = |item: &str| {
             let item = item.replace('\0', ",");
             // Once as it is given, so that an error has the right place.
             let regex = Regex::new(&item).and_then(|_| Regex::new(&format!("(?i){item}")));
-            regex.map_err(|error| Problem::new(key, format!("{item}: {error}")))
+            regex.map_err(|error| ConfigProblem::invalid(key, format!("{item}: {error}")))
         };
         items.map(read).collect::<Result<_, _>>().map(Patterns)
     }
@@ -55,12 +56,13 @@ struct Filter {
 }
 
 impl Filter {
-    fn new(values: &Values, what: &str) -> Result<Filter, Problem> {
+    fn new(values: &Values, what: &str) -> Result<Filter, ConfigProblem> {
         let (include, exclude) = (format!("{what}.include.list"), format!("{what}.exclude.list"));
         match (values.text(&include), values.text(&exclude)) {
-            (Some(_), Some(_)) => {
-                Err(Problem::new(&exclude, format!("it cannot be given together with {include}")))
-            }
+            (Some(_), Some(_)) => Err(ConfigProblem::invalid(
+                &exclude,
+                format!("it cannot be given together with {include}"),
+            )),
             (Some(list), None) => {
                 Ok(Filter { patterns: Patterns::new(&include, list)?, includes: true })
             }
@@ -89,10 +91,11 @@ pub(crate) struct Selection {
 }
 
 impl Selection {
-    pub(crate) fn new(product: Product, values: &Values) -> Result<Selection, Problem> {
+    pub(crate) fn new(product: Product, values: &Values) -> Result<Selection, ConfigProblem> {
         let entries = values.text(KEY_COLUMNS).unwrap_or("").split(';');
         let keys = entries.filter(|entry| !entry.trim().is_empty()).map(|entry| {
-            let wrong = || Problem::new(KEY_COLUMNS, "write each entry as table:column,column");
+            let wrong =
+                || ConfigProblem::invalid(KEY_COLUMNS, "write each entry as table:column,column");
             let (table, columns) = entry.rsplit_once(':').ok_or_else(wrong)?;
             let columns = columns.split(',').map(|column| column.trim().to_owned());
             Ok((Patterns::new(KEY_COLUMNS, table)?, columns.collect()))
@@ -106,7 +109,7 @@ impl Selection {
             tables: Filter::new(values, "table")?,
             columns: Filter::new(values, "column")?,
             snapshot: Patterns::new(SNAPSHOT_TABLES, values.text(SNAPSHOT_TABLES).unwrap_or(".*"))?,
-            keys: keys.collect::<Result<_, Problem>>()?,
+            keys: keys.collect::<Result<_, ConfigProblem>>()?,
         })
     }
 

@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use connect_api::OffsetMap;
-use connect_api::config::Config;
+use connect_api::config::{Config, ConfigProblem};
 use connect_databases::Secret;
-use connect_databases::keys::{Problem, Values, choose};
+use connect_databases::keys::{Values, choose};
 use connect_databases::tls::{Tls, TlsMode};
 
 use crate::envelope::Operation;
@@ -86,7 +86,7 @@ pub(crate) struct Settings {
 }
 
 impl Settings {
-    pub(crate) fn new(product: Product, config: &Config) -> Result<Settings, Problem> {
+    pub(crate) fn new(product: Product, config: &Config) -> Result<Settings, ConfigProblem> {
         let values = Values::read(&keys::def(product), config)?;
         unsupported::check(product, config)?;
         let (database, tls) = match product {
@@ -125,11 +125,11 @@ impl Settings {
 }
 
 impl Server {
-    fn new(values: &Values, mode: TlsMode) -> Result<Server, Problem> {
+    fn new(values: &Values, mode: TlsMode) -> Result<Server, ConfigProblem> {
         let authority = values.text(keys::AUTHORITY).map(Into::into);
         let mode = match (mode, &authority) {
             (TlsMode::VerifyAuthority, None) => {
-                return Err(Problem::new(
+                return Err(ConfigProblem::invalid(
                     keys::AUTHORITY,
                     "name the authority that has to sign the server's certificate",
                 ));
@@ -152,13 +152,13 @@ pub(crate) fn is_legal_in_topic(c: char) -> bool {
     c.is_ascii_alphanumeric() || "._-".contains(c)
 }
 
-fn topic_part(values: &Values, key: &str) -> Result<String, Problem> {
+fn topic_part(values: &Values, key: &str) -> Result<String, ConfigProblem> {
     let part = values.text(key).filter(|text| text.chars().all(is_legal_in_topic));
     part.map(str::to_owned)
-        .ok_or_else(|| Problem::new(key, "use letters, digits, '.', '_' and '-'"))
+        .ok_or_else(|| ConfigProblem::invalid(key, "use letters, digits, '.', '_' and '-'"))
 }
 
-fn skipped(values: &Values) -> Result<Vec<Operation>, Problem> {
+fn skipped(values: &Values) -> Result<Vec<Operation>, ConfigProblem> {
     use Operation::{Create, Delete, Truncate, Update};
     let words = [
         ("c", Some(Create)),
@@ -170,6 +170,6 @@ fn skipped(values: &Values) -> Result<Vec<Operation>, Problem> {
     values
         .list(keys::SKIPPED)
         .iter()
-        .filter_map(|word| choose(keys::SKIPPED, word, &words).map_err(Problem::from).transpose())
+        .filter_map(|word| choose(keys::SKIPPED, word, &words).transpose())
         .collect()
 }

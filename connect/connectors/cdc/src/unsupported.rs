@@ -1,7 +1,6 @@
 //! Keys of Debezium that would change the result and are not built. Those that only tune it are ignored.
 
-use connect_api::config::{Config, ConfigKey, ConfigType, Importance};
-use connect_databases::keys::Problem;
+use connect_api::config::{Config, ConfigKey, ConfigProblem, ConfigType, Importance};
 
 use crate::settings::Product;
 
@@ -76,7 +75,7 @@ fn asks_driver_for_tls(product: Product, key: &str, value: &str) -> bool {
         )
 }
 
-pub(crate) fn check(product: Product, config: &Config) -> Result<(), Problem> {
+pub(crate) fn check(product: Product, config: &Config) -> Result<(), ConfigProblem> {
     for (key, value) in config.iter().filter(|(_, value)| !value.trim().is_empty()) {
         let is_asked = |(name, harmless, _): &&Missing| {
             name == key && !value.trim().eq_ignore_ascii_case(harmless)
@@ -95,7 +94,7 @@ pub(crate) fn check(product: Product, config: &Config) -> Result<(), Problem> {
             None if is_old_list => "use the key that ends with include.list or exclude.list",
             None => continue,
         };
-        return Err(Problem::new(
+        return Err(ConfigProblem::invalid(
             key,
             format!("this is not supported, so remove the key; {instead}"),
         ));

@@ -1,5 +1,7 @@
 //! Defining and reading configuration keys.
 
+#![allow(deprecated, reason = "implements the deprecated `Problem`")]
+
 use connect_api::config::ConfigProblem;
 pub use connect_api::config::keys::{flag, number, optional, text};
 pub use connect_api::config::{Values, choose};
@@ -8,6 +10,7 @@ pub use connect_api::config::{Values, choose};
 pub const MAX_NUMBER: i64 = i32::MAX as i64;
 
 /// A key of the configuration, and what is wrong with its value.
+#[deprecated(since = "0.2.0", note = "use `connect_api::config::ConfigProblem`")]
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{key}: {message}")]
 pub struct Problem {

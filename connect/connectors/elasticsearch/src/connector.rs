@@ -25,7 +25,7 @@ impl Connector for SearchSink {
     }
 
     fn validate(&self, config: &Config) -> Vec<(String, String)> {
-        listed(Settings::new(self.0, config).err())
+        ConfigProblem::list(Settings::new(self.0, config))
     }
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
@@ -34,7 +34,9 @@ impl Connector for SearchSink {
         if files.map(|path| path.trim()).any(|path| !path.is_empty() && !path.starts_with('/')) {
             return Vec::new();
         }
-        listed(Settings::new(self.0, config).and_then(|settings| check_live(&settings)).err())
+        ConfigProblem::list(
+            Settings::new(self.0, config).and_then(|settings| check_live(&settings)),
+        )
     }
 
     fn file_keys(&self) -> &'static [&'static str] {
@@ -64,10 +66,6 @@ impl SinkConnector for SearchSink {
     fn task(&self) -> Box<dyn SinkTask> {
         Box::new(SearchTask::new(self.0))
     }
-}
-
-fn listed(problem: Option<ConfigProblem>) -> Vec<(String, String)> {
-    problem.map(|problem| (problem.key, problem.message)).into_iter().collect()
 }
 
 /// It has a thread and a runtime of its own, so that any thread may call it.

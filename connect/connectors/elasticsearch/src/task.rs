@@ -36,7 +36,7 @@ impl SinkTask for SearchTask {
     ) -> BoxFuture<'a, Result<(), ConnectError>> {
         Box::pin(async move {
             let running = Running::new(self.vendor, &context, config);
-            self.running = Some(running.map_err(|problem| ConnectError::Fatal(problem.message))?);
+            self.running = Some(running?);
             Ok(())
         })
     }

@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use connect_api::config::ConfigProblem;
+
 use crate::dialect::{self, Dialect, Purpose, Session};
-use crate::error::{Failure, Problem};
+use crate::error::Failure;
 use crate::keys::{ATTEMPTS, BACKOFF, DIALECT, PASSWORD, QUOTE, TIMEZONE, URL, USER, Values};
 use crate::time::Zone;
 use crate::url::{Product, Secret, Url};
@@ -27,27 +29,30 @@ pub(crate) struct Database {
 }
 
 impl Database {
-    pub(crate) fn new(values: &Values, purpose: Purpose) -> Result<Database, Problem> {
+    pub(crate) fn new(values: &Values, purpose: Purpose) -> Result<Database, ConfigProblem> {
         let url = Url::parse(values.text(URL).unwrap_or_default());
-        let mut url = url.map_err(|error| Problem::new(URL, error))?;
+        let mut url = url.map_err(|error| ConfigProblem::invalid(URL, error))?;
         url.user = url.user.or(values.text(USER).map(str::to_owned));
         url.password = url.password.or(values.text(PASSWORD).map(|text| Secret(text.to_owned())));
         if url.user.is_none() {
-            return Err(Problem::new(USER, "name the user, here or in the URL"));
+            return Err(ConfigProblem::invalid(USER, "name the user, here or in the URL"));
         }
         let dialects = [
             ("PostgreSqlDatabaseDialect", Product::Postgres),
             ("MySqlDatabaseDialect", Product::MySql),
         ];
         if values.text(DIALECT).is_some() && values.choice(DIALECT, &dialects)? != url.product {
-            return Err(Problem::new(DIALECT, "the URL is that of another kind of database"));
+            return Err(ConfigProblem::invalid(
+                DIALECT,
+                "the URL is that of another kind of database",
+            ));
         }
         let zone = Zone::parse(values.text(TIMEZONE).unwrap_or("UTC"));
         Ok(Database {
             dialect: dialect::of(url.product),
             url,
             zone: zone.ok_or_else(|| {
-                Problem::new(TIMEZONE, "give a zone such as UTC, Europe/Prague or +02:00")
+                ConfigProblem::invalid(TIMEZONE, "give a zone such as UTC, Europe/Prague or +02:00")
             })?,
             unquoted: values.choice(QUOTE, &[("always", false), ("never", true)])?,
             attempts: values.count(ATTEMPTS),

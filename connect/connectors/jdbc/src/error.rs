@@ -1,7 +1,5 @@
 //! What can go wrong with a database, grouped by what the connectors do about it.
 
-pub(crate) use connect_databases::keys::Problem;
-
 /// A failure with its message for people, which has no password in it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Failure {

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use connect_api::config::ConfigProblem;
 use connect_api::{ConnectError, DataError};
 
 /// A failure with its text for people, which has no password in it.
@@ -36,16 +35,6 @@ impl From<Failure> for ConnectError {
             Failure::Passing(text) => ConnectError::retriable(text),
         }
     }
-}
-
-/// What `validate` and `validate_live` answer.
-pub(crate) fn problems<T>(checked: Result<T, ConfigProblem>) -> Vec<(String, String)> {
-    checked.err().map(|problem| (problem.key, problem.message)).into_iter().collect()
-}
-
-/// Why a connector or a task cannot start.
-pub(crate) fn fatal(problem: ConfigProblem) -> ConnectError {
-    ConnectError::fatal(problem.message)
 }
 
 /// Gives a call to the broker a deadline.

@@ -8,7 +8,7 @@ use connect_api::ConnectorContext;
 use connect_api::config::{Config, ConfigProblem, with_prefix};
 
 use crate::blocking::block_on;
-use crate::error::{During, Problem};
+use crate::error::During;
 use crate::keys::clients::{BOOTSTRAP, FILE_KEYS, JAAS, Prefixes};
 
 const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
@@ -26,18 +26,19 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     /// `need` says why the connector cannot do without it.
-    pub(crate) fn new(config: &Config, prefixes: Prefixes, need: &str) -> Result<Cluster, Problem> {
+    pub(crate) fn new(
+        config: &Config,
+        prefixes: Prefixes,
+        need: &str,
+    ) -> Result<Cluster, ConfigProblem> {
         let (prefix, mut own) = (prefixes.cluster, with_prefix(config, prefixes.cluster));
         let key = format!("{prefix}{BOOTSTRAP}");
         let Some(bootstrap) = own.get(BOOTSTRAP).filter(|it| !it.trim().is_empty()) else {
-            return Err(Problem(ConfigProblem {
-                message: format!("{key} is missing: {need}"),
-                key,
-            }));
+            return Err(ConfigProblem { message: format!("{key} is missing: {need}"), key });
         };
         let mut client = ClientConfig::new(bootstrap).with_client_id("vltava-mirror");
         client.retry_timeout_ms = RETRY_TIMEOUT_MS;
-        client.validate().map_err(|error| Problem::new(&key, error))?;
+        client.validate().map_err(|error| ConfigProblem::invalid(&key, error))?;
         if let Some(id) = own.get("client.id") {
             client.client_id = id.trim().to_owned();
         }
@@ -50,13 +51,13 @@ impl Cluster {
     }
 
     /// Reads the files of the `ssl.*` keys.
-    pub(crate) fn client(&self, context: &ConnectorContext) -> Result<Client, Problem> {
+    pub(crate) fn client(&self, context: &ConnectorContext) -> Result<Client, ConfigProblem> {
         let mut keys = self.security.clone();
         for (_, path) in keys.iter_mut().filter(|(key, _)| self.is_file_key(key)) {
             *path = context.file(path.trim()).display().to_string();
         }
         let security = ClientSecurity::from_properties(&keys).map_err(|error| {
-            Problem::new(&format!("{}{}", self.prefix, error.key()), error.reason())
+            ConfigProblem::invalid(&format!("{}{}", self.prefix, error.key()), error.reason())
         })?;
         Ok(Client::with_security(self.config.clone(), security))
     }
@@ -66,7 +67,7 @@ impl Cluster {
     }
 
     /// Whether it answers and lets the connector in. Not with relative paths: only a running connector knows the worker's folder.
-    pub(crate) fn check(&self) -> Result<(), Problem> {
+    pub(crate) fn check(&self) -> Result<(), ConfigProblem> {
         let mut files = self.security.iter().filter(|(key, _)| self.is_file_key(key));
         if files.any(|(_, path)| Path::new(path.trim()).is_relative()) {
             return Ok(());
@@ -76,13 +77,14 @@ impl Cluster {
         let client = Client::with_security(config, client.security().clone());
         let action = "reach the cluster";
         let asking = async { client.admin().describe_cluster().await.map(drop).during(action) };
-        block_on(action, CHECK_TIMEOUT, asking)
-            .map_err(|failure| Problem::new(&format!("{}{BOOTSTRAP}", self.prefix), failure))
+        block_on(action, CHECK_TIMEOUT, asking).map_err(|failure| {
+            ConfigProblem::invalid(&format!("{}{BOOTSTRAP}", self.prefix), failure)
+        })
     }
 }
 
 /// One client does everything in a cluster, so a login of one kind of client would be ignored.
-fn check_one_login(config: &Config, prefixes: Prefixes, own: &Config) -> Result<(), Problem> {
+fn check_one_login(config: &Config, prefixes: Prefixes, own: &Config) -> Result<(), ConfigProblem> {
     for prefix in prefixes.consumer.iter().chain(prefixes.others) {
         for (key, value) in with_prefix(config, prefix) {
             let is_login = key == BOOTSTRAP || ClientSecurity::is_key(&key);
@@ -91,7 +93,7 @@ fn check_one_login(config: &Config, prefixes: Prefixes, own: &Config) -> Result<
                     "all clients of a cluster have one login; set {}{key}",
                     prefixes.cluster
                 );
-                return Err(Problem::new(&format!("{prefix}{key}"), why));
+                return Err(ConfigProblem::invalid(&format!("{prefix}{key}"), why));
             }
         }
     }
@@ -99,8 +101,8 @@ fn check_one_login(config: &Config, prefixes: Prefixes, own: &Config) -> Result<
 }
 
 /// The worker's rule for files does not see paths inside values.
-fn check_files(prefix: &str, keys: &Config) -> Result<(), Problem> {
-    let refuse = |key, why| Err(Problem::new(&format!("{prefix}{key}"), why));
+fn check_files(prefix: &str, keys: &Config) -> Result<(), ConfigProblem> {
+    let refuse = |key, why| Err(ConfigProblem::invalid(&format!("{prefix}{key}"), why));
     if keys.get(TOKEN_URL).is_some_and(|url| !url.trim().starts_with("http")) {
         return refuse(TOKEN_URL, "a connector can name only an http: or https: URL");
     }

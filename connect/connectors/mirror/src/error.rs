@@ -1,30 +1,9 @@
-//! What is wrong with a configuration, and what fails in a cluster.
+//! Failures of requests to a cluster.
 
 use std::fmt::Display;
 
 use client::{ClientError, ConsumeError, ProduceError};
 use connect_api::ConnectError;
-use connect_api::config::ConfigProblem;
-
-#[derive(Debug)]
-pub(crate) struct Problem(pub(crate) ConfigProblem);
-
-impl Problem {
-    pub(crate) fn new(key: &str, why: impl Display) -> Problem {
-        Problem(ConfigProblem::invalid(key, why))
-    }
-
-    /// As `Connector::validate` returns it.
-    pub(crate) fn list<T>(result: Result<T, Problem>) -> Vec<(String, String)> {
-        Vec::from_iter(result.err().map(|Problem(problem)| (problem.key, problem.message)))
-    }
-}
-
-impl From<Problem> for ConnectError {
-    fn from(Problem(problem): Problem) -> ConnectError {
-        ConnectError::Fatal(problem.message)
-    }
-}
 
 /// Each may pass: a cluster comes back, and a missing right is granted.
 #[derive(Debug, thiserror::Error)]

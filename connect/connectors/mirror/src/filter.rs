@@ -1,9 +1,7 @@
 //! Which topics, groups or configs are meant.
 
-use connect_api::config::Parsed;
+use connect_api::config::{ConfigProblem, Parsed};
 use connect_transforms::java::Regex;
-
-use crate::error::Problem;
 
 /// Names, and Java's regular expressions that have to match a whole name.
 #[derive(Clone, Debug, Default)]
@@ -13,16 +11,20 @@ pub(crate) struct Names {
 }
 
 impl Names {
-    pub(crate) fn matching<S: AsRef<str>>(key: &str, patterns: &[S]) -> Result<Names, Problem> {
+    pub(crate) fn matching<S: AsRef<str>>(
+        key: &str,
+        patterns: &[S],
+    ) -> Result<Names, ConfigProblem> {
         let compile = |pattern: &str| {
-            Regex::new(pattern).map_err(|error| Problem::new(key, format!("{pattern}: {error}")))
+            Regex::new(pattern)
+                .map_err(|error| ConfigProblem::invalid(key, format!("{pattern}: {error}")))
         };
         let given = patterns.iter().map(AsRef::as_ref).filter(|pattern| !pattern.is_empty());
         Ok(Names { exact: Vec::new(), patterns: given.map(compile).collect::<Result<_, _>>()? })
     }
 
     /// The patterns of `<subject>.exclude`, or of its older name.
-    pub(crate) fn excluded(parsed: &Parsed, subject: &str) -> Result<Names, Problem> {
+    pub(crate) fn excluded(parsed: &Parsed, subject: &str) -> Result<Names, ConfigProblem> {
         let old = format!("{subject}.blacklist");
         let key = if parsed.list(&old).is_empty() { format!("{subject}.exclude") } else { old };
         Names::matching(&key, parsed.list(&key))
@@ -45,7 +47,7 @@ pub(crate) struct Filter {
 
 impl Filter {
     /// `subject` is `topics` or `groups`.
-    pub(crate) fn new(parsed: &Parsed, subject: &str) -> Result<Filter, Problem> {
+    pub(crate) fn new(parsed: &Parsed, subject: &str) -> Result<Filter, ConfigProblem> {
         let included = Names::matching(subject, parsed.list(subject))?;
         Ok(Filter { included, excluded: Names::excluded(parsed, subject)? })
     }

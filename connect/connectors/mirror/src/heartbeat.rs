@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use connect_api::config::{Config, ConfigDef};
+use connect_api::config::{Config, ConfigDef, ConfigProblem};
 use connect_api::{
     ConnectError, Connector, ConnectorContext, SourceConnector, SourceRecord, SourceTask,
     SourceTaskContext,
@@ -11,7 +11,6 @@ use futures_util::future::BoxFuture;
 use tokio::time::{Instant, sleep_until};
 
 use crate::cluster::Cluster;
-use crate::error::Problem;
 use crate::flow::{Flow, HEARTBEATS};
 use crate::internal_topics::create_internal_now;
 use crate::keys::clients::{FILE_KEYS, TARGET};
@@ -27,7 +26,7 @@ struct Settings {
 }
 
 impl Settings {
-    fn new(config: &Config) -> Result<Settings, Problem> {
+    fn new(config: &Config) -> Result<Settings, ConfigProblem> {
         let parsed = keys::parse(&mirror::heartbeat(), config)?;
         let need =
             "name the worker's own cluster, where the connector creates the topic of heartbeats";
@@ -49,11 +48,11 @@ impl Connector for HeartbeatConnector {
     }
 
     fn validate(&self, config: &Config) -> Vec<(String, String)> {
-        Problem::list(Settings::new(config))
+        ConfigProblem::list(Settings::new(config))
     }
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
-        Problem::list(Settings::new(config).and_then(|settings| settings.target.check()))
+        ConfigProblem::list(Settings::new(config).and_then(|settings| settings.target.check()))
     }
 
     fn file_keys(&self) -> &'static [&'static str] {

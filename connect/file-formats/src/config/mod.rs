@@ -4,7 +4,7 @@ mod keys;
 mod separator;
 
 use ::parquet::basic::Compression;
-use connect_api::config::{Config, ConfigProblem, Parsed};
+use connect_api::config::{Config, ConfigProblem, Parsed, choose};
 use connect_formats::avro::Avro;
 
 pub(crate) use self::keys::{CLASS, formats, gzip};
@@ -114,11 +114,10 @@ impl Values {
     /// The choice that a key names, in any letter case.
     fn choose<T: Copy, const N: usize>(&mut self, key: &str, choices: &[(&str, T); N]) -> T {
         let text = self.parsed.text(key).unwrap_or_default();
-        let chosen = choices.iter().find(|(name, _)| name.eq_ignore_ascii_case(text));
-        let chosen = chosen.map(|(_, choice)| *choice).ok_or_else(|| {
-            format!("\"{text}\" is not one of: {}", choices.map(|(name, _)| name).join(", "))
-        });
-        self.or_problem(key, chosen, choices[0].1)
+        choose(key, text, choices).unwrap_or_else(|problem| {
+            self.problems.push(problem);
+            choices[0].1
+        })
     }
 
     fn gzip(&mut self) -> Option<flate2::Compression> {

@@ -6,8 +6,9 @@ pub(crate) mod time;
 use std::fmt::Write;
 
 use bytes::Bytes;
+use connect_api::config::ConfigProblem;
 use connect_api::{Schema, SchemaBuilder, Struct, Type, Value, base64};
-use connect_databases::keys::{Problem, Values};
+use connect_databases::keys::Values;
 use protocol::Str;
 
 pub(crate) use self::decimal::Decimal;
@@ -23,7 +24,7 @@ pub(crate) struct Modes {
 }
 
 impl Modes {
-    pub(crate) fn new(values: &Values) -> Result<Modes, Problem> {
+    pub(crate) fn new(values: &Values) -> Result<Modes, ConfigProblem> {
         let decimals = [
             ("precise", DecimalMode::Precise),
             ("double", DecimalMode::Double),

@@ -23,9 +23,9 @@ mod unlogged;
 mod versioned;
 mod xa;
 
-use connect_api::config::{ConfigKey, ConfigType, Importance, Validator};
+use connect_api::config::{ConfigKey, ConfigProblem, ConfigType, Importance, Validator};
 use connect_api::{Schema, SchemaBuilder, Value};
-use connect_databases::keys::{Problem, Values, text};
+use connect_databases::keys::{Values, text};
 use connect_databases::tls::TlsMode;
 
 use self::session::Session;
@@ -55,10 +55,10 @@ pub(crate) struct Options {
 }
 
 impl Options {
-    pub(crate) fn new(values: &Values) -> Result<Options, Problem> {
+    pub(crate) fn new(values: &Values) -> Result<Options, ConfigProblem> {
         if values.text(crate::keys::TIMES).is_some_and(|mode| mode.eq_ignore_ascii_case("adaptive"))
         {
-            return Err(Problem::new(
+            return Err(ConfigProblem::invalid(
                 crate::keys::TIMES,
                 "a TIME may not fit adaptive; use adaptive_time_microseconds",
             ));
@@ -70,7 +70,7 @@ impl Options {
     }
 }
 
-pub(crate) fn tls_mode(values: &Values) -> Result<TlsMode, Problem> {
+pub(crate) fn tls_mode(values: &Values) -> Result<TlsMode, ConfigProblem> {
     use TlsMode::{Disable, Prefer, Require, VerifyAuthority, VerifyHost};
     let of_mysql = [
         ("disabled", Disable),
@@ -85,7 +85,7 @@ pub(crate) fn tls_mode(values: &Values) -> Result<TlsMode, Problem> {
         ("verify-ca", VerifyAuthority),
         ("verify-full", VerifyHost),
     ];
-    Ok(values.choice(TLS, &[&of_mysql[..], &of_mariadb].concat())?)
+    values.choice(TLS, &[&of_mysql[..], &of_mariadb].concat())
 }
 
 pub(crate) async fn check(settings: &Settings) -> Result<(), Failure> {

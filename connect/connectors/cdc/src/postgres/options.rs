@@ -1,7 +1,7 @@
 //! The keys for PostgreSQL.
 
-use connect_api::config::ConfigKey;
-use connect_databases::keys::{Problem, Values, flag, text};
+use connect_api::config::{ConfigKey, ConfigProblem};
+use connect_databases::keys::{Values, flag, text};
 use connect_databases::tls::TlsMode;
 
 use crate::keys::required;
@@ -86,20 +86,26 @@ pub(crate) struct Options {
 }
 
 impl Options {
-    pub(crate) fn new(values: &Values) -> Result<Options, Problem> {
+    pub(crate) fn new(values: &Values) -> Result<Options, ConfigProblem> {
         values.choice(PLUGIN, &[("pgoutput", ())])?;
         let text = |key| values.text(key).unwrap_or_default().to_owned();
         let (slot, publication, placeholder) = (text(SLOT), text(PUBLICATION), text(PLACEHOLDER));
         let is_name = |name: &str| (1..=MAX_NAME_BYTES).contains(&name.len());
         if !is_name(&slot) || !slot.bytes().all(|c| matches!(c, b'a'..=b'z' | b'0'..=b'9' | b'_')) {
-            return Err(Problem::new(SLOT, "use up to 63 lower-case letters, digits and '_'"));
+            return Err(ConfigProblem::invalid(
+                SLOT,
+                "use up to 63 lower-case letters, digits and '_'",
+            ));
         }
         if !is_name(&publication) {
-            return Err(Problem::new(PUBLICATION, "give a name of up to 63 bytes"));
+            return Err(ConfigProblem::invalid(PUBLICATION, "give a name of up to 63 bytes"));
         }
         let placeholder = match placeholder.strip_prefix("hex:") {
             Some(digits) => super::text::unhex(digits.as_bytes()).ok_or_else(|| {
-                Problem::new(PLACEHOLDER, "pairs of hexadecimal digits have to follow hex:")
+                ConfigProblem::invalid(
+                    PLACEHOLDER,
+                    "pairs of hexadecimal digits have to follow hex:",
+                )
             })?,
             None => placeholder.into_bytes(),
         };
@@ -123,7 +129,7 @@ impl Options {
     }
 }
 
-pub(crate) fn tls_mode(values: &Values) -> Result<TlsMode, Problem> {
+pub(crate) fn tls_mode(values: &Values) -> Result<TlsMode, ConfigProblem> {
     use TlsMode::{Disable, Prefer, Require, VerifyAuthority, VerifyHost};
     let words = [
         ("disable", Disable),
@@ -133,5 +139,5 @@ pub(crate) fn tls_mode(values: &Values) -> Result<TlsMode, Problem> {
         ("verify-ca", VerifyAuthority),
         ("verify-full", VerifyHost),
     ];
-    Ok(values.choice(TLS, &words)?)
+    values.choice(TLS, &words)
 }

@@ -1,7 +1,7 @@
 //! The keys of `ExtractNewRecordState`.
 
-use connect_api::config::{Config, ConfigDef, ConfigType};
-use connect_databases::keys::{Problem, Values, flag, optional, text};
+use connect_api::config::{Config, ConfigDef, ConfigProblem, ConfigType};
+use connect_databases::keys::{Values, flag, optional, text};
 
 use super::{Added, Deletes, Unwrap};
 
@@ -46,13 +46,13 @@ pub(super) fn def() -> ConfigDef {
     keys.into_iter().fold(ConfigDef::new(), ConfigDef::define)
 }
 
-pub(super) fn read(config: &Config) -> Result<Unwrap, Problem> {
+pub(super) fn read(config: &Config) -> Result<Unwrap, ConfigProblem> {
     let values = Values::read(&def(), config)?;
     let is_given = |key: &str| config.get(key).is_some_and(|value| !value.trim().is_empty());
     if let Some(key) =
         [DROP_FIELDS, "add.source.fields", "operation.header"].into_iter().find(|key| is_given(key))
     {
-        return Err(Problem::new(
+        return Err(ConfigProblem::invalid(
             key,
             "this is not supported; use add.fields, add.headers or ReplaceField",
         ));

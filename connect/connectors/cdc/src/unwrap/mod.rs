@@ -27,7 +27,7 @@ impl TransformationPlugin for UnwrapPlugin {
     }
 
     fn make(&self, config: &Config) -> Result<Box<dyn Transformation>, DataError> {
-        Ok(Box::new(keys::read(config).map_err(|problem| DataError::new(problem.to_string()))?))
+        Ok(Box::new(keys::read(config).map_err(|problem| DataError::new(problem.message))?))
     }
 }
 

@@ -14,10 +14,10 @@ mod statements;
 mod task;
 mod writer;
 
-use connect_api::config::{Config, ConfigDef};
+use connect_api::config::{Config, ConfigDef, ConfigProblem};
 use connect_api::{ConnectError, Connector, SinkConnector, SinkTask};
 
-use crate::error::{Failure, Problem};
+use crate::error::Failure;
 use crate::keys::URL;
 use settings::Settings;
 
@@ -31,11 +31,11 @@ impl Connector for JdbcSinkConnector {
     }
 
     fn validate(&self, config: &Config) -> Vec<(String, String)> {
-        Problem::list(Settings::new(config))
+        ConfigProblem::list(Settings::new(config))
     }
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
-        Problem::list(check_live(config))
+        ConfigProblem::list(check_live(config))
     }
 
     fn task_configs(&self, config: &Config, max_tasks: u32) -> Result<Vec<Config>, ConnectError> {
@@ -54,7 +54,7 @@ impl SinkConnector for JdbcSinkConnector {
 }
 
 /// The database lets the user in, and has the tables that are not to be created.
-fn check_live(config: &Config) -> Result<(), Problem> {
+fn check_live(config: &Config) -> Result<(), ConfigProblem> {
     let settings = Settings::new(config)?;
     // A transformation may give a record any topic.
     let is_routed = config.get("transforms").is_some_and(|names| !names.trim().is_empty());
@@ -65,7 +65,7 @@ fn check_live(config: &Config) -> Result<(), Problem> {
         .map(str::trim)
         .filter(|topic| !topic.is_empty());
     let tables: Result<Vec<_>, _> = topics.map(|topic| settings.table(topic)).collect();
-    let tables = tables.map_err(|error| Problem::new(keys::TABLE, error))?;
+    let tables = tables.map_err(|error| ConfigProblem::invalid(keys::TABLE, error))?;
     let checked = settings.database.look(async |session| {
         for table in &tables {
             catalog::columns(&settings, session, table).await?;
@@ -73,6 +73,9 @@ fn check_live(config: &Config) -> Result<(), Problem> {
         Ok(())
     });
     checked.map_err(|failure| {
-        Problem::new(if let Failure::NoTable(_) = failure { keys::TABLE } else { URL }, failure)
+        ConfigProblem::invalid(
+            if let Failure::NoTable(_) = failure { keys::TABLE } else { URL },
+            failure,
+        )
     })
 }

@@ -3,12 +3,11 @@
 use std::time::Duration;
 
 use connect_api::DataError;
-use connect_api::config::Config;
+use connect_api::config::{Config, ConfigProblem};
 
 use super::keys::*;
 use crate::database::Database;
 use crate::dialect::Purpose;
-use crate::error::Problem;
 use crate::keys::Values;
 use crate::table::TableName;
 
@@ -52,7 +51,7 @@ pub(super) struct Settings {
 }
 
 impl Settings {
-    pub(super) fn new(config: &Config) -> Result<Settings, Problem> {
+    pub(super) fn new(config: &Config) -> Result<Settings, ConfigProblem> {
         let values = Values::read(&def(), config)?;
         let actions =
             [("insert", Action::Insert), ("upsert", Action::Upsert), ("update", Action::Update)];
@@ -83,23 +82,26 @@ impl Settings {
         settings.check().map(|()| settings)
     }
 
-    fn check(&self) -> Result<(), Problem> {
+    fn check(&self) -> Result<(), ConfigProblem> {
         if self.deletes && self.key_mode != KeyMode::RecordKey {
-            return Err(Problem::new(DELETE, format!("deleting needs {PK_MODE}=record_key")));
+            return Err(ConfigProblem::invalid(
+                DELETE,
+                format!("deleting needs {PK_MODE}=record_key"),
+            ));
         }
         if self.action != Action::Insert && self.key_mode == KeyMode::None {
-            return Err(Problem::new(
+            return Err(ConfigProblem::invalid(
                 PK_MODE,
                 "an upsert or update needs a primary key; say where it comes from",
             ));
         }
         if self.key_mode == KeyMode::Kafka && self.key_fields.len() != KAFKA_COLUMNS.len() {
-            return Err(Problem::new(
+            return Err(ConfigProblem::invalid(
                 PK_FIELDS,
                 "name three columns, for the topic, the partition and the offset",
             ));
         }
-        self.table("topic").map(drop).map_err(|error| Problem::new(TABLE, error))
+        self.table("topic").map(drop).map_err(|error| ConfigProblem::invalid(TABLE, error))
     }
 
     pub(super) fn time_limit(&self) -> Duration {

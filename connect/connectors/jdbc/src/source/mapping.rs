@@ -1,10 +1,10 @@
 //! The schema that a column gets, and the values that its cells become.
 
+use connect_api::config::ConfigProblem;
 use connect_api::{SchemaBuilder, Type, Value, logical};
 
 use super::keys::{GRANULARITY, NUMERIC, PRECISION};
 use crate::cell::{Cell, SqlType};
-use crate::error::Problem;
 use crate::keys::Values;
 use crate::time::{self, DAY_US, Zone};
 
@@ -66,7 +66,7 @@ pub(super) struct Mapping {
 }
 
 impl Mapping {
-    pub(super) fn new(values: &Values, zone: Zone) -> Result<Mapping, Problem> {
+    pub(super) fn new(values: &Values, zone: Zone) -> Result<Mapping, ConfigProblem> {
         let numerics = [
             ("none", Numeric::None),
             ("precision_only", Numeric::PrecisionOnly),

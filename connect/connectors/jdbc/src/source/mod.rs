@@ -25,13 +25,12 @@ mod selection;
 mod settings;
 mod task;
 
-use connect_api::config::{Config, ConfigDef};
+use connect_api::config::{Config, ConfigDef, ConfigProblem};
 use connect_api::{
     ConnectError, Connector, ConnectorContext, ExactlyOnceSupport, OffsetMap, SourceConnector,
     SourceTask, Uses,
 };
 
-use crate::error::Problem;
 use crate::table::TableName;
 use monitor::Monitor;
 use settings::Settings;
@@ -48,11 +47,11 @@ impl Connector for JdbcSourceConnector {
     }
 
     fn validate(&self, config: &Config) -> Vec<(String, String)> {
-        Problem::list(Settings::new(config))
+        ConfigProblem::list(Settings::new(config))
     }
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
-        Problem::list(Settings::new(config).and_then(|settings| live::check(&settings)))
+        ConfigProblem::list(Settings::new(config).and_then(|settings| live::check(&settings)))
     }
 
     fn uses(&self, config: &Config) -> Uses {

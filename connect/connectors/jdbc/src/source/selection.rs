@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use connect_api::config::ConfigProblem;
 use regex::Regex;
 
 use super::keys::{BLACKLIST, CATALOG, EXCLUDE, INCLUDE, SCHEMA, TABLE_TYPES, WHITELIST};
 use crate::cell::Cell;
 use crate::dialect::{Dialect, Session};
-use crate::error::{Failure, Problem};
+use crate::error::Failure;
 use crate::keys::{Values, choose};
 use crate::table::TableName;
 use crate::url::{Product, Url};
@@ -29,18 +30,22 @@ pub(super) struct Selection {
 }
 
 impl Selection {
-    pub(super) fn new(values: &Values, url: &Url) -> Result<Selection, Problem> {
+    pub(super) fn new(values: &Values, url: &Url) -> Result<Selection, ConfigProblem> {
         let given = |key: &str| !values.list(key).is_empty();
         let mut lists = [WHITELIST, BLACKLIST, INCLUDE].into_iter().filter(|key| given(key));
         if let (Some(first), Some(second)) = (lists.next(), lists.next()) {
-            return Err(Problem::new(second, format!("it cannot be given together with {first}")));
+            return Err(ConfigProblem::invalid(
+                second,
+                format!("it cannot be given together with {first}"),
+            ));
         }
         if given(EXCLUDE) && !given(INCLUDE) {
-            return Err(Problem::new(EXCLUDE, format!("it needs {INCLUDE}")));
+            return Err(ConfigProblem::invalid(EXCLUDE, format!("it needs {INCLUDE}")));
         }
         let names = |key| {
-            TableName::parse_list(&values.list(key).join(","))
-                .ok_or_else(|| Problem::new(key, "a name is empty, or its quotes are not closed"))
+            TableName::parse_list(&values.list(key).join(",")).ok_or_else(|| {
+                ConfigProblem::invalid(key, "a name is empty, or its quotes are not closed")
+            })
         };
         let expressions = |key| {
             values.list(key).iter().map(|text| expression(key, text)).collect::<Result<_, _>>()
@@ -133,22 +138,22 @@ impl Selection {
 }
 
 /// Refuses tables that would share a topic.
-pub(super) fn check_topics(tables: &[TableName]) -> Result<(), Problem> {
+pub(super) fn check_topics(tables: &[TableName]) -> Result<(), ConfigProblem> {
     let mut by_name = BTreeMap::new();
     for table in tables {
         if let Some(other) = by_name.insert(table.name(), table) {
             let message = format!(
                 "{other} and {table} would share a topic; choose one here or with {SCHEMA}"
             );
-            return Err(Problem::new(WHITELIST, message));
+            return Err(ConfigProblem::invalid(WHITELIST, message));
         }
     }
     Ok(())
 }
 
 /// A regular expression that has to match all of a name.
-pub(super) fn expression(key: &str, text: &str) -> Result<Regex, Problem> {
-    Regex::new(&format!("^(?:{text})$")).map_err(|error| Problem::new(key, error))
+pub(super) fn expression(key: &str, text: &str) -> Result<Regex, ConfigProblem> {
+    Regex::new(&format!("^(?:{text})$")).map_err(|error| ConfigProblem::invalid(key, error))
 }
 
 fn like_as_expression(pattern: &str) -> String {

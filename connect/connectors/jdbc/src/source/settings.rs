@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use connect_api::config::Config;
+use connect_api::config::{Config, ConfigProblem};
 use regex::Regex;
 
 use super::keys::*;
@@ -10,7 +10,7 @@ use super::mapping::Mapping;
 use super::selection::{Selection, expression};
 use crate::database::Database;
 use crate::dialect::{Purpose, Watch};
-use crate::error::{Failure, Problem};
+use crate::error::Failure;
 use crate::keys::Values;
 use crate::table::TableName;
 use crate::url::Secret;
@@ -47,7 +47,7 @@ pub(super) struct Settings {
 }
 
 impl Settings {
-    pub(super) fn new(config: &Config) -> Result<Settings, Problem> {
+    pub(super) fn new(config: &Config) -> Result<Settings, ConfigProblem> {
         let values = Values::read(&def(), config)?;
         let database = Database::new(&values, Purpose::Read)?;
         let modes = [
@@ -59,7 +59,10 @@ impl Settings {
         let (timestamp, incrementing) = values.choice(MODE, &modes)?;
         values.choice(ISOLATION, &[("DEFAULT", ()), ("READ_COMMITTED", ())])?;
         if timestamp && values.list(TIMESTAMP).is_empty() && values.list(TIMESTAMP_MAP).is_empty() {
-            return Err(Problem::new(TIMESTAMP, "this mode needs the name of a timestamp column"));
+            return Err(ConfigProblem::invalid(
+                TIMESTAMP,
+                "this mode needs the name of a timestamp column",
+            ));
         }
         let watch = if timestamp {
             Some(Watch::Timestamps)
@@ -105,17 +108,17 @@ impl Settings {
     }
 }
 
-fn query(values: &Values) -> Result<Option<Secret>, Problem> {
+fn query(values: &Values) -> Result<Option<Secret>, ConfigProblem> {
     let Some(query) = values.text(QUERY).or(values.text(MASKED_QUERY)) else { return Ok(None) };
     let mut others = [WHITELIST, BLACKLIST, INCLUDE, EXCLUDE].into_iter();
     let other = others.find(|key| !values.list(key).is_empty());
     if let Some(other) =
         other.or(values.text(QUERY).and(values.text(MASKED_QUERY)).map(|_| MASKED_QUERY))
     {
-        return Err(Problem::new(other, "it cannot be given together with a query"));
+        return Err(ConfigProblem::invalid(other, "it cannot be given together with a query"));
     }
     if values.text(PREFIX).is_none() {
-        return Err(Problem::new(PREFIX, "name the topic for the query's rows"));
+        return Err(ConfigProblem::invalid(PREFIX, "name the topic for the query's rows"));
     }
     // The line ends, because the query may end with a comment.
     Ok(Some(Secret(format!("({}\n)", query.trim_end_matches([';', ' ', '\t', '\r', '\n'])))))
@@ -129,10 +132,13 @@ pub(super) struct ColumnNames {
 }
 
 impl ColumnNames {
-    fn new(others: Vec<String>, values: &Values, key: &str) -> Result<ColumnNames, Problem> {
+    fn new(others: Vec<String>, values: &Values, key: &str) -> Result<ColumnNames, ConfigProblem> {
         let entry = |item: &String| {
             let unfit = || {
-                Problem::new(key, format!("\"{item}\" needs a colon between tables and columns"))
+                ConfigProblem::invalid(
+                    key,
+                    format!("\"{item}\" needs a colon between tables and columns"),
+                )
             };
             let (tables, names) = item.rsplit_once(':').ok_or_else(unfit)?;
             let names = names.trim().trim_matches(['[', ']']).split('|');
@@ -142,7 +148,7 @@ impl ColumnNames {
             ))
         };
         Ok(ColumnNames {
-            by_table: values.list(key).iter().map(entry).collect::<Result<_, Problem>>()?,
+            by_table: values.list(key).iter().map(entry).collect::<Result<_, ConfigProblem>>()?,
             others,
         })
     }

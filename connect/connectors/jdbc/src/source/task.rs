@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use connect_api::config::Config;
+use connect_api::config::{Config, ConfigProblem};
 use connect_api::{ConnectError, SourceRecord, SourceTask, SourceTaskContext};
 use futures_util::future::BoxFuture;
 use tokio::sync::{mpsc, watch};
@@ -17,7 +17,6 @@ use super::origin::Origin;
 use super::reader::Reader;
 use super::schedule::Schedule;
 use super::settings::Settings;
-use crate::error::Problem;
 use crate::table::TableName;
 
 /// Longest wait of a poll.
@@ -49,8 +48,8 @@ impl SourceTask for JdbcSourceTask {
         Box::pin(async move {
             let settings = Settings::new(config)?;
             let tables = TableName::parse_list(config.get(TASK_TABLES).map_or("", String::as_str));
-            let tables =
-                tables.ok_or_else(|| Problem::new(TASK_TABLES, "this is no list of tables"))?;
+            let tables = tables
+                .ok_or_else(|| ConfigProblem::invalid(TASK_TABLES, "this is no list of tables"))?;
             let mut feeds = Vec::new();
             for origin in Origin::all(&settings, tables) {
                 feeds.push((

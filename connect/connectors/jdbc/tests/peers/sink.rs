@@ -1,5 +1,6 @@
 //! The sink's modes, its order, and what it does with failures.
 
+use connect_api::config::ConfigProblem;
 use connect_api::{ConnectRecord, Connector, Schema, SchemaAndValue, Value};
 use connect_jdbc::JdbcSinkConnector;
 
@@ -158,7 +159,10 @@ async fn a_missing_table_fails_the_task_and_reports_nothing(db: Database) {
     let problem = "there is no table items; create it, or set auto.create to true";
     assert_eq!(
         JdbcSinkConnector.validate_live(&config),
-        [("table.name.format".to_owned(), problem.to_owned())]
+        [(
+            "table.name.format".to_owned(),
+            ConfigProblem::invalid("table.name.format", problem).message
+        )]
     );
     let mut sink = Sink::start(&config).await;
     let records = sink.consume([item(1, Some("a"))]);

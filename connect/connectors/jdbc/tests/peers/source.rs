@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use connect_api::config::ConfigProblem;
 use connect_api::{Connector, TaskRequest, Value};
 use connect_jdbc::JdbcSourceConnector;
 use tokio::sync::Notify;
@@ -177,6 +178,7 @@ async fn columns_that_do_not_suit_the_mode_are_refused(db: Database) {
     ] {
         let problems = JdbcSourceConnector::default().validate_live(&db.config(pairs));
         assert!(problems[0].1.contains(words), "{problems:?}");
-        assert_eq!(Source::start(&db.config(pairs)).await.failure().await, problems[0].1);
+        let failure = Source::start(&db.config(pairs)).await.failure().await;
+        assert_eq!(ConfigProblem::invalid(&problems[0].0, failure).message, problems[0].1);
     }
 }

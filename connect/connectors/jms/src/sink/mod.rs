@@ -8,10 +8,9 @@ mod task;
 #[cfg(test)]
 mod tests;
 
-use connect_api::config::{Config, ConfigDef};
+use connect_api::config::{Config, ConfigDef, ConfigProblem};
 use connect_api::{ConnectError, Connector, SinkConnector, SinkTask};
 
-use crate::error::problems;
 use crate::keys::{FILES, Names};
 use settings::Settings;
 
@@ -23,11 +22,13 @@ impl Connector for JmsSinkConnector {
     }
 
     fn validate(&self, config: &Config) -> Vec<(String, String)> {
-        problems(Settings::new(self.0, config))
+        ConfigProblem::list(Settings::new(self.0, config))
     }
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
-        problems(Settings::new(self.0, config).and_then(|settings| settings.broker.check()))
+        ConfigProblem::list(
+            Settings::new(self.0, config).and_then(|settings| settings.broker.check()),
+        )
     }
 
     fn file_keys(&self) -> &'static [&'static str] {

@@ -9,7 +9,6 @@ use futures_util::future::BoxFuture;
 use super::progress::Progress;
 use super::sending::Sending;
 use super::settings::Settings;
-use crate::error::fatal;
 use crate::keys::Names;
 
 pub(super) struct JmsSinkTask {
@@ -30,8 +29,8 @@ impl SinkTask for JmsSinkTask {
         config: &'a Config,
     ) -> BoxFuture<'a, Result<(), ConnectError>> {
         Box::pin(async move {
-            let mut settings = Settings::new(self.names, config).map_err(fatal)?;
-            settings.broker.load_stores(&context.connector).map_err(fatal)?;
+            let mut settings = Settings::new(self.names, config)?;
+            settings.broker.load_stores(&context.connector)?;
             self.running = Some(Sending {
                 settings,
                 errant: context.errant,

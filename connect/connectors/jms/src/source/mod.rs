@@ -11,12 +11,11 @@ mod record;
 mod settings;
 mod task;
 
-use connect_api::config::{Config, ConfigDef};
+use connect_api::config::{Config, ConfigDef, ConfigProblem};
 use connect_api::{
     ConnectError, Connector, ExactlyOnceSupport, OffsetMap, SourceConnector, SourceTask, Uses,
 };
 
-use crate::error::{fatal, problems};
 use crate::keys::{FILES, Names};
 use settings::Settings;
 
@@ -28,11 +27,13 @@ impl Connector for JmsSourceConnector {
     }
 
     fn validate(&self, config: &Config) -> Vec<(String, String)> {
-        problems(Settings::new(self.0, config))
+        ConfigProblem::list(Settings::new(self.0, config))
     }
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
-        problems(Settings::new(self.0, config).and_then(|settings| settings.broker.check()))
+        ConfigProblem::list(
+            Settings::new(self.0, config).and_then(|settings| settings.broker.check()),
+        )
     }
 
     fn uses(&self, config: &Config) -> Uses {
@@ -45,11 +46,7 @@ impl Connector for JmsSourceConnector {
     }
 
     fn task_configs(&self, config: &Config, max_tasks: u32) -> Result<Vec<Config>, ConnectError> {
-        let tasks = if Settings::new(self.0, config).map_err(fatal)?.can_be_split() {
-            max_tasks
-        } else {
-            1
-        };
+        let tasks = if Settings::new(self.0, config)?.can_be_split() { max_tasks } else { 1 };
         Ok(vec![config.clone(); tasks as usize])
     }
 

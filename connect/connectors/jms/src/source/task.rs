@@ -12,7 +12,7 @@ use super::ledger::Ledger;
 use super::pump::Pump;
 use super::record::Records;
 use super::settings::Settings;
-use crate::error::{Failure, fatal};
+use crate::error::Failure;
 use crate::keys::Names;
 
 const POLL_WAIT: Duration = Duration::from_millis(100);
@@ -96,8 +96,8 @@ impl SourceTask for JmsSourceTask {
         config: &'a Config,
     ) -> BoxFuture<'a, Result<(), ConnectError>> {
         Box::pin(async move {
-            let mut settings = Settings::new(self.names, config).map_err(fatal)?;
-            settings.broker.load_stores(&context.connector).map_err(fatal)?;
+            let mut settings = Settings::new(self.names, config)?;
+            settings.broker.load_stores(&context.connector)?;
             let subscription = &mut settings.subscription;
             if subscription.is_durable && !subscription.is_shared {
                 subscription.client_id.get_or_insert_with(|| context.connector.name.to_string());

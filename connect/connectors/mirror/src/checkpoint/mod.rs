@@ -13,11 +13,10 @@ mod translation;
 
 use std::time::Duration;
 
-use connect_api::config::{Config, ConfigDef};
+use connect_api::config::{Config, ConfigDef, ConfigProblem};
 use connect_api::{ConnectError, Connector, ConnectorContext, SourceConnector, SourceTask};
 
 use crate::cluster::Cluster;
-use crate::error::Problem;
 use crate::filter::Filter;
 use crate::flow::Flow;
 use crate::internal_topics::create_internal_now;
@@ -39,7 +38,7 @@ struct Settings {
 }
 
 impl Settings {
-    fn new(config: &Config) -> Result<Settings, Problem> {
+    fn new(config: &Config) -> Result<Settings, ConfigProblem> {
         let parsed = &keys::parse(&mirror::checkpoint(), config)?;
         let (emit, commit) = (
             keys::interval(parsed, "emit.checkpoints"),
@@ -73,11 +72,11 @@ impl Connector for CheckpointConnector {
     }
 
     fn validate(&self, config: &Config) -> Vec<(String, String)> {
-        Problem::list(Settings::new(config))
+        ConfigProblem::list(Settings::new(config))
     }
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
-        Problem::list(
+        ConfigProblem::list(
             Settings::new(config).and_then(|it| it.source.check().and_then(|()| it.target.check())),
         )
     }

@@ -2,13 +2,14 @@
 
 use client::Admin;
 use connect_api::ConnectorContext;
+use connect_api::config::ConfigProblem;
 use futures_util::{StreamExt, stream};
 use tokio::time::Instant;
 
 use super::Settings;
 use super::requests::{commit, offsets, others, topics};
 use super::translation::{Translation, Translator};
-use crate::error::{During, Failure, Problem};
+use crate::error::{During, Failure};
 use crate::offsets::SyncLog;
 
 /// Groups that are worked on at a time.
@@ -31,7 +32,10 @@ pub(super) struct Rounds {
 }
 
 impl Rounds {
-    pub(super) fn new(settings: Settings, context: &ConnectorContext) -> Result<Rounds, Problem> {
+    pub(super) fn new(
+        settings: Settings,
+        context: &ConnectorContext,
+    ) -> Result<Rounds, ConfigProblem> {
         let (source, target) = (settings.source.client(context)?, settings.target.client(context)?);
         Ok(Rounds {
             own: SyncLog::of(&settings.flow, &source, &target),

@@ -7,17 +7,15 @@ pub(crate) mod replicator;
 use std::time::Duration;
 
 use connect_api::config::{
-    Config, ConfigDef, ConfigKey, ConfigType, Importance, Parsed, Validator,
+    Config, ConfigDef, ConfigKey, ConfigProblem, ConfigType, Importance, Parsed, Validator,
 };
-
-use crate::error::Problem;
 
 pub(crate) const PROVENANCE: &str = "provenance.header.enable";
 
 /// The first problem, or the values.
-pub(crate) fn parse(def: &ConfigDef, config: &Config) -> Result<Parsed, Problem> {
+pub(crate) fn parse(def: &ConfigDef, config: &Config) -> Result<Parsed, ConfigProblem> {
     let (parsed, problems) = def.parse(config);
-    problems.into_iter().next().map_or(Ok(parsed), |problem| Err(Problem(problem)))
+    problems.into_iter().next().map_or(Ok(parsed), Err)
 }
 
 /// What `<subject>.enabled` and `<subject>.interval.seconds` say. A negative interval turns it off, too.

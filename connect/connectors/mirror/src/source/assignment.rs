@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use client::{TopicPartition, partition_for_key};
-use connect_api::config::Config;
+use connect_api::config::{Config, ConfigProblem};
 use protocol::{Str, Uuid};
 
 use super::copies::number;
-use crate::error::{Problem, summary};
+use crate::error::summary;
 
 /// Kafka's key: `orders-0,orders-1`.
 const PARTITIONS: &str = "task.assigned.partitions";
@@ -79,7 +79,7 @@ pub(super) struct Assignment {
 }
 
 impl Assignment {
-    pub(super) fn new(config: &Config) -> Result<Assignment, Problem> {
+    pub(super) fn new(config: &Config) -> Result<Assignment, ConfigProblem> {
         let text = |key| config.get(key).map_or("", |value| value.trim());
         let items = |key| text(key).split(',').map(str::trim).filter(|item| !item.is_empty());
         let ids = items(COPY_IDS).filter_map(|item| item.split_once(':'));
@@ -88,8 +88,9 @@ impl Assignment {
         let partition = |item: &str| {
             let parts =
                 item.rsplit_once('-').and_then(|(topic, it)| Some((topic, it.parse().ok()?)));
-            let (topic, number) =
-                parts.ok_or_else(|| Problem::new(PARTITIONS, format!("{item} is no partition")))?;
+            let (topic, number) = parts.ok_or_else(|| {
+                ConfigProblem::invalid(PARTITIONS, format!("{item} is no partition"))
+            })?;
             Ok((
                 TopicPartition::new(Str::copy(topic), number),
                 ids.get(topic).copied().unwrap_or_default(),

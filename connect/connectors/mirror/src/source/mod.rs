@@ -27,13 +27,12 @@ mod task;
 mod tests;
 
 use client::Isolation;
-use connect_api::config::{Config, ConfigDef};
+use connect_api::config::{Config, ConfigDef, ConfigProblem};
 use connect_api::{
     ConnectError, Connector, ConnectorContext, ExactlyOnceSupport, OffsetMap, SourceConnector,
     SourceTask,
 };
 
-use crate::error::Problem;
 use crate::keys::{self, clients::FILE_KEYS};
 use monitor::Monitor;
 use settings::Settings;
@@ -67,12 +66,12 @@ impl Connector for CopyConnector {
     }
 
     fn validate(&self, config: &Config) -> Vec<(String, String)> {
-        Problem::list(Settings::new(self.dialect, config))
+        ConfigProblem::list(Settings::new(self.dialect, config))
     }
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
         let check = |it: Settings| it.source.check().and_then(|()| it.target.check());
-        Problem::list(Settings::new(self.dialect, config).and_then(check))
+        ConfigProblem::list(Settings::new(self.dialect, config).and_then(check))
     }
 
     fn file_keys(&self) -> &'static [&'static str] {

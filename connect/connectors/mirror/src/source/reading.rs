@@ -1,9 +1,8 @@
 //! What a configuration says of the source's consumer.
 
 use client::{AutoOffsetReset, ConsumerConfig, Isolation};
-use connect_api::config::{Config, with_prefix};
+use connect_api::config::{Config, ConfigProblem, with_prefix};
 
-use crate::error::Problem;
 use crate::keys;
 use crate::keys::clients::{self, Prefixes};
 
@@ -15,7 +14,7 @@ pub(super) struct Reading {
 }
 
 impl Reading {
-    pub(super) fn new(config: &Config, prefixes: Prefixes) -> Result<Reading, Problem> {
+    pub(super) fn new(config: &Config, prefixes: Prefixes) -> Result<Reading, ConfigProblem> {
         let mut layered = Config::new();
         for prefix in [prefixes.cluster].iter().chain(prefixes.consumer) {
             keys::parse(&clients::consumer(prefix), config)?;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use connect_api::config::Config;
+use connect_api::config::{Config, ConfigProblem};
 
 use super::Dialect;
 use super::choice::{Choice, Naming};
@@ -10,7 +10,6 @@ use super::configs::ConfigRules;
 use super::reading::Reading;
 use crate::POLL_WAIT;
 use crate::cluster::Cluster;
-use crate::error::Problem;
 use crate::filter::{Filter, Names};
 use crate::flow::Flow;
 use crate::keys::clients::{DEST, SOURCE, SRC, TARGET};
@@ -46,14 +45,14 @@ pub(super) struct Settings {
 }
 
 impl Settings {
-    pub(super) fn new(dialect: Dialect, config: &Config) -> Result<Settings, Problem> {
+    pub(super) fn new(dialect: Dialect, config: &Config) -> Result<Settings, ConfigProblem> {
         match dialect {
             Dialect::MirrorMaker => Settings::of_mirror_maker(config),
             Dialect::Replicator => Settings::of_replicator(config),
         }
     }
 
-    fn of_mirror_maker(config: &Config) -> Result<Settings, Problem> {
+    fn of_mirror_maker(config: &Config) -> Result<Settings, ConfigProblem> {
         let parsed = &keys::parse(&mirror::source(), config)?;
         let has_heartbeats = parsed.is_true("heartbeats.replication.enabled");
         let defaults = parsed.text("use.defaults.from").unwrap_or_default();
@@ -87,7 +86,7 @@ impl Settings {
         })
     }
 
-    fn of_replicator(config: &Config) -> Result<Settings, Problem> {
+    fn of_replicator(config: &Config) -> Result<Settings, ConfigProblem> {
         let parsed = &keys::parse(&replicator::def(), config)?;
         let text = |key| parsed.text(key).unwrap_or_default();
         let interval = |key| {
@@ -99,7 +98,10 @@ impl Settings {
         included.exact = parsed.list("topic.whitelist").to_vec();
         excluded.exact = parsed.list("topic.blacklist").to_vec();
         if included.exact.is_empty() && text("topic.regex").is_empty() {
-            return Err(Problem::new("topic.whitelist", "name topics here, or set topic.regex"));
+            return Err(ConfigProblem::invalid(
+                "topic.whitelist",
+                "name topics here, or set topic.regex",
+            ));
         }
         let local: Vec<&str> = mirror::LOCAL_CONFIGS.split(", ").collect();
         Ok(Settings {

@@ -7,13 +7,14 @@ use std::time::Duration;
 
 use client::{Client, ClientError};
 use connect_api::ConnectorContext;
+use connect_api::config::ConfigProblem;
 use tokio::time::Instant;
 
 use super::acls;
 use super::assignment::{Plan, Planned};
 use super::copies::Copies;
 use super::settings::Settings;
-use crate::error::{During, Failure, Problem};
+use crate::error::{During, Failure};
 use crate::internal_topics::create_internal;
 use crate::offsets::SyncLog;
 
@@ -52,7 +53,10 @@ pub(super) struct Survey {
 }
 
 impl Survey {
-    pub(super) fn new(settings: Settings, context: &ConnectorContext) -> Result<Survey, Problem> {
+    pub(super) fn new(
+        settings: Settings,
+        context: &ConnectorContext,
+    ) -> Result<Survey, ConfigProblem> {
         let (source, target) = (settings.source.client(context)?, settings.target.client(context)?);
         let opposite = settings.naming.flow().map(|it| SyncLog::opposite_of(it, &source, &target));
         let (claimed, fixed, created, configs, acls) = Default::default();

@@ -76,13 +76,12 @@ fn endpoint(parsed: &Parsed) -> Result<Option<String>, ConfigProblem> {
 }
 
 pub(super) fn open(parsed: &Parsed, connections: Connections) -> Result<AmazonS3, ConnectError> {
-    let invalid = |problem: ConfigProblem| ConnectError::Fatal(problem.message);
     let failed = |error| ConnectError::fatal(failure("make a client of S3", &error).to_string());
     let options = [
         ("aws_bucket", given(parsed, BUCKET).map(str::to_owned)),
         ("aws_region", given(parsed, REGION).map(str::to_ascii_lowercase)),
-        ("aws_endpoint", endpoint(parsed).map_err(invalid)?),
-        ("aws_server_side_encryption", encryption(parsed).map_err(invalid)?.map(str::to_owned)),
+        ("aws_endpoint", endpoint(parsed)?),
+        ("aws_server_side_encryption", encryption(parsed)?.map(str::to_owned)),
         ("aws_sse_kms_key_id", given(parsed, KMS_KEY).map(str::to_owned)),
         ("aws_sse_customer_key_base64", given(parsed, CUSTOMER_KEY).map(str::to_owned)),
     ];
@@ -94,7 +93,7 @@ pub(super) fn open(parsed: &Parsed, connections: Connections) -> Result<AmazonS3
         // Not every store deletes several objects in one request.
         .with_disable_bulk_delete(true);
     let credentials = credentials::options(parsed, |name| std::env::var(name).ok());
-    for (key, value) in options.chain(credentials.map_err(invalid)?) {
+    for (key, value) in options.chain(credentials?) {
         builder = builder.with_config(key.parse().map_err(failed)?, value);
     }
     builder.build().map_err(failed)
