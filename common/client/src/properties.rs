@@ -7,6 +7,7 @@ use transport::Properties;
 const BLANKS: [char; 3] = [' ', '\t', '\u{c}'];
 /// How files begin that Windows' editors save as "Unicode".
 const UTF_16: [&[u8]; 2] = [&[0xff, 0xfe], &[0xfe, 0xff]];
+const BOM: &[u8] = "\u{feff}".as_bytes();
 
 /// Why Java would refuse a file. No line is quoted: it may hold a password.
 #[derive(Debug, thiserror::Error)]
@@ -50,9 +51,13 @@ pub fn entries(content: Vec<u8>) -> Result<Vec<Entry>, PropertiesError> {
 }
 
 /// Reads UTF-8, with or without a byte order mark. What is no UTF-8 is Latin-1, for which Java takes all of these files.
-pub fn decode(content: Vec<u8>) -> Result<String, PropertiesError> {
+pub fn decode(mut content: Vec<u8>) -> Result<String, PropertiesError> {
     if UTF_16.iter().any(|mark| content.starts_with(mark)) {
         return Err(PropertiesError::Utf16);
+    }
+    // Latin-1 would turn the mark into three letters of the first key.
+    if content.starts_with(BOM) {
+        content.drain(..BOM.len());
     }
     let text = String::from_utf8(content)
         .unwrap_or_else(|error| error.into_bytes().into_iter().map(char::from).collect());
@@ -63,14 +68,28 @@ pub fn decode(content: Vec<u8>) -> Result<String, PropertiesError> {
 fn logical_lines(text: &str) -> Vec<(usize, String)> {
     let mut lines = Vec::new();
     let mut open: Option<(usize, String)> = None;
-    for (number, line) in (1..).zip(text.replace("\r\n", "\n").split(['\n', '\r'])) {
-        let line = line.trim_start_matches(BLANKS);
-        if open.is_none() && (line.is_empty() || line.starts_with(['#', '!'])) {
+    let text = text.replace("\r\n", "\n");
+    let mut physical = (1..).zip(text.split(['\n', '\r']).map(split_indent)).peekable();
+    let mut key_indent = 0;
+    while let Some((number, (indent, mut line))) = physical.next() {
+        if open.is_none() && is_blank_or_comment(line) {
             continue;
         }
-        let backslashes = line.chars().rev().take_while(|c| *c == '\\').count();
+        if open.is_none() {
+            key_indent = indent;
+        }
+        // Java reads a backslash before trailing spaces as an escape, which silently truncates the
+        // value. A next line that is indented further than the key shows that it is a continuation.
+        let trimmed = line.trim_end_matches(BLANKS);
+        if is_continued(trimmed)
+            && let Some((_, (indent, next))) = physical.peek()
+            && *indent > key_indent
+            && !is_blank_or_comment(next)
+        {
+            line = trimmed;
+        }
         let (first, mut whole) = open.take().unwrap_or((number, String::new()));
-        if backslashes % 2 == 1 {
+        if is_continued(line) {
             whole.push_str(&line[..line.len() - 1]);
             open = Some((first, whole));
         } else {
@@ -80,6 +99,19 @@ fn logical_lines(text: &str) -> Vec<(usize, String)> {
     }
     lines.extend(open);
     lines
+}
+
+fn split_indent(line: &str) -> (usize, &str) {
+    let rest = line.trim_start_matches(BLANKS);
+    (line.len() - rest.len(), rest)
+}
+
+fn is_blank_or_comment(line: &str) -> bool {
+    line.is_empty() || line.starts_with(['#', '!'])
+}
+
+fn is_continued(line: &str) -> bool {
+    line.chars().rev().take_while(|c| *c == '\\').count() % 2 == 1
 }
 
 fn pair(line: &str) -> Option<(String, String)> {

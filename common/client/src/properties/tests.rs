@@ -54,3 +54,16 @@ fn every_encoding_is_read_or_refused_by_its_name() {
     assert_eq!(parse(b"a=f\xfcr".into()).unwrap()["a"], "für");
     assert!(parse(b"\xff\xfea\0".into()).unwrap_err().to_string().contains("UTF-16"));
 }
+
+#[test]
+fn strips_the_bom_from_a_latin_1_file() {
+    assert_eq!(parse(b"\xef\xbb\xbfa=f\xfcr".into()).unwrap()["a"], "für");
+}
+
+#[test]
+fn trailing_spaces_do_not_break_an_indented_continuation() {
+    assert_eq!(parsed("a=1,\\ \r\n  2,\\\t \r\n  3\r\nb=4"), pairs([("a", "1,2,3"), ("b", "4")]));
+    for escaped in ["a=\\ \nb=4", "  a=\\ \n  b=4", "a=\\ \n  # comment\nb=4"] {
+        assert_eq!(parsed(escaped), pairs([("a", " "), ("b", "4")]), "{escaped:?}");
+    }
+}
