@@ -189,7 +189,7 @@ async fn only_what_moves_is_given_up() {
 
 /// Is told of partitions that go and come.
 #[derive(Debug, Default)]
-struct Keeper(Mutex<Vec<(&'static str, usize)>>);
+pub(crate) struct Keeper(pub(crate) Mutex<Vec<(&'static str, usize)>>);
 
 impl RebalanceListener for Keeper {
     fn keeps_partitions(&self) -> bool {

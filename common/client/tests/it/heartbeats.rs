@@ -4,15 +4,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::{
-    BoxFuture, Client, ConsumeError, Consumer, ConsumerConfig, RebalanceEvent, RebalanceListener,
-    TopicPartition,
-};
-use parking_lot::Mutex;
+use client::{Client, ConsumeError, Consumer, ConsumerConfig, RebalanceEvent, TopicPartition};
 
 use crate::cluster::{
     Cluster, PATIENCE, from_start, group_name, numbered, poll_until, texts, write,
 };
+use crate::cooperative::Keeper;
 use crate::lost_member::remove;
 
 pub(crate) const POLL: Duration = Duration::from_millis(20);
@@ -162,26 +159,6 @@ async fn who_commits_before_partitions_are_given_up_repeats_nothing() {
     }
     let unique: BTreeSet<_> = seen.iter().collect();
     assert_eq!((seen.len(), unique.len()), (200, 100), "each record of both partitions once");
-}
-
-/// Is told only of partitions that go and come.
-#[derive(Debug, Default)]
-struct Keeper(Mutex<Vec<(&'static str, usize)>>);
-
-impl RebalanceListener for Keeper {
-    fn keeps_partitions(&self) -> bool {
-        true
-    }
-
-    fn revoked<'a>(&'a self, partitions: &'a [TopicPartition]) -> BoxFuture<'a, ()> {
-        self.0.lock().push(("gone", partitions.len()));
-        Box::pin(async {})
-    }
-
-    fn assigned<'a>(&'a self, partitions: &'a [TopicPartition]) -> BoxFuture<'a, ()> {
-        self.0.lock().push(("new", partitions.len()));
-        Box::pin(async {})
-    }
 }
 
 #[tokio::test]
