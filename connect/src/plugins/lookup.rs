@@ -116,6 +116,7 @@ fn by_class<'a, T>(
 }
 
 pub(super) fn answers_to(class: &str, kind: PluginKind, name: &str) -> bool {
+    let name = name.trim();
     let simple = class.rsplit('.').next().unwrap_or(class);
     let is_alias = class == BYTE_ARRAY_CONVERTER && name == REPLICATORS_CONVERTER;
     name == class || name == simple || simple.strip_suffix(kind.suffix()) == Some(name) || is_alias
