@@ -53,7 +53,10 @@ impl Report {
         let tables = self.single.tables("start and memory")?;
         let heading = if self.full_memory { "One broker, memory full" } else { "One broker" };
         let text = format!(
-            "{PARTITIONS} partitions, acks=all; records per broker CPU second. The p99 of transactions is that of a whole one."
+            "Records per broker CPU second, with {PARTITIONS} partitions and acks=all. The p99 \
+             of transactions covers a whole transaction.\n\n**Vltava's default flush is off, and \
+             Kafka's JVM is not fully warmed up, so these ratios overstate the difference.** In \
+             the lz4 row, only Kafka decompresses and validates the batches."
         );
         Some(self.section(heading, "single", &text, &tables))
     }
@@ -61,9 +64,12 @@ impl Report {
     fn three(&self) -> Option<Section> {
         let tables = self.three.tables("start and memory, all three together")?;
         let text = format!(
-            "On one host, each a voter of the metadata quorum as well (Kafka: combined nodes, 512 MiB of heap each). \
-             {PARTITIONS} partitions, replication factor 3, acks=all, `min.insync.replicas=2`; records per CPU second of all \
-             three brokers together."
+            "Records per CPU second of three combined broker and controller nodes on one host, \
+             with {PARTITIONS} partitions, replication factor 3, acks=all and \
+             `min.insync.replicas=2`. Each Kafka node has a 512 MiB heap.\n\n**Vltava's default \
+             flush is off, and Kafka's JVMs are not warmed up, so these ratios overstate the \
+             difference several times over.** See the [summary](#summary). In the lz4 row, only \
+             Kafka validates the batches."
         );
         Some(self.section("Three brokers", "three", &text, &tables))
     }
@@ -72,8 +78,8 @@ impl Report {
         let table = table_of(&self.compaction, "compaction")?;
         let (megabytes, keys) = (self.compact_mb, self.compact_mb * 1_000);
         let text = format!(
-            "One partition of {megabytes} MB in which each of {keys} keys was written twice is compacted at once, by a broker \
-             that has nothing else to do."
+            "An otherwise idle broker compacts one partition of {megabytes} MB, in which each of \
+             {keys} keys was written twice."
         );
         Some(self.section(
             "Compaction",
@@ -86,8 +92,9 @@ impl Report {
     fn connect(&self) -> Option<Section> {
         let table = table_of(&self.connect, "Connect worker")?;
         let text = format!(
-            "A standalone worker copies {} lines of {} bytes into one partition, and then into another file, after a third as many \
-             to warm up. Both workers use one Vltava broker. For JSON, `HoistField` makes a struct of each line.",
+            "A standalone worker copies {} lines of {} bytes into one partition and then into \
+             another file, after a warm-up with a third as many. Both workers use one Vltava \
+             broker. For JSON, `HoistField` wraps each line in a struct.",
             self.connect_lines,
             crate::connect::LINE_BYTES
         );
@@ -100,14 +107,14 @@ impl Report {
             return None;
         }
         let text = format!(
-            "One PostgreSQL, one Vltava broker, standalone workers with one task and the batch sizes that they ship with; rows of six \
-             columns, topics of one partition. The start of the connector counts.\n\n\
-             A sink writes {sink_rows} records of JSON with schemas, after twice as many to warm up. For `upsert`, half of the keys are in the \
-             table already. Each table is then compared with the original.\n\n\
-             The source reads {source_rows} rows, after {sink_rows} to warm up. Maven Central has no polling JDBC source, so beside it is \
-             a plain loop in Java (`bench/drivers/Rows.java`): PostgreSQL's JDBC driver, 1,000 rows a fetch, Kafka's producer with \
-             batches of 256 KiB. It writes the same JSON with schemas and the same Avro by code made for these columns, keeps no \
-             offsets and asks no registry."
+            "Standalone workers run one task with default batch sizes against PostgreSQL and one \
+             Vltava broker. Rows have six columns and topics one partition. Connector startup is \
+             included.\n\nThe sink writes {sink_rows} JSON records with schemas, after a warm-up \
+             with twice as many. For `upsert`, half of the keys already exist. Each table is \
+             verified.\n\nThe source reads {source_rows} rows, after a warm-up with {sink_rows}. \
+             Maven Central has no polling JDBC source, so the baseline is a Java loop \
+             (`testing/bench/drivers/Rows.java`) with 1,000 rows per fetch and 256 KiB producer \
+             batches. It has hard-coded serializers and uses no offsets or registry."
         );
         let tables = sink.table_beside("JDBC sink", "Kafka Connect 4.3.1, Debezium 3.6", "Kafka")
             + &source.table_beside("JDBC source", "plain loop", "loop");
@@ -116,22 +123,25 @@ impl Report {
 
     fn latency(&self) -> Option<Section> {
         let table = table_of(&self.latency, "latency")?;
-        let text = "Three brokers as above; 1 KiB, batch 16 KiB. Each at half of the rate that it takes itself on this machine, \
-                    so that the faster one carries more. The tool's resolution is 1 ms.";
+        let text = "Three brokers as above (flush off, JVMs not warmed up), 1 KiB records, 16 \
+            KiB batches. Each system runs at half of its maximum rate, so the loads differ. The \
+            resolution is 1 ms.";
         Some(self.section("Latency at half of the saturation rate", "latency", text, &table))
     }
 
     fn many(&self) -> Option<Section> {
         let table = table_of(&self.many, "partitions")?;
-        let text = "Brokers × partitions, a replica on every broker; of all brokers together, without load.";
+        let text = "Brokers × partitions, with a replica on every broker. Figures are totals for \
+            idle, newly started brokers, so Kafka's JVMs are not warmed up.";
         Some(self.section("Many partitions", "many", text, &table))
     }
 
     fn failover(&self) -> Option<Section> {
         let table = table_of(&self.failover, "failover")?;
         let text = format!(
-            "`kill -9` of one of three brokers that leads {} partitions, until a survivor takes a record with acks=all in \
-             each. `broker.session.timeout.ms={}`, `broker.heartbeat.interval.ms={}`, the rest as shipped.",
+            "Time from `kill -9` of one of three brokers, which leads {} partitions, until each \
+             accepts a write with acks=all. Both systems have `broker.session.timeout.ms={}` and \
+             `broker.heartbeat.interval.ms={}`. Vltava's default flush is off.",
             failover::PARTITIONS,
             failover::SESSION_MS,
             failover::HEARTBEAT_MS,
@@ -151,14 +161,13 @@ impl Report {
 
     fn moves(&self) -> Option<Section> {
         let table = table_of(&self.moves, "growing and shrinking")?;
-        let text = "30 partitions of equal size, no load. Three brokers become five by `POST /safety/spread`, as the operator \
-             does it, then one old and one new broker are emptied by `POST /safety/evacuate`. Of 3 replicas on three brokers \
-             every even placement copies the fewest; of 2 replicas a plan may copy more. Bytes are those that the brokers \
-             have counted (`vltava_broker_reassignment_bytes_in_total`); the fewest are the replicas that must move until \
-             all brokers have equal shares, times a partition's bytes. On the right is what \
-             `kafka-reassign-partitions --generate` proposes for the same brokers at the same moment, times a partition's \
-             bytes; it is not carried out. Bytes that are sent twice count twice.";
-        Some(self.section("Bytes that growing and shrinking copies", "move", text, &table))
+        let text = "An idle cluster with 30 equal partitions grows from three brokers to five \
+            (`POST /safety/spread`). One old and one new broker are then drained (`POST \
+            /safety/evacuate`). *Copied* is `vltava_broker_reassignment_bytes_in_total`, \
+            including retransmissions. *Fewest* is the minimum for an even placement. Kafka's \
+            column is computed from the plan of `kafka-reassign-partitions --generate`, which is \
+            not executed.";
+        Some(self.section("Scaling", "move", text, &table))
     }
 }
 

@@ -103,7 +103,7 @@ impl Broker {
         let last = log.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
         // The report names files as the broker's data folder has them: where that lay is of no use to a reader.
         let last = last.replace(&format!("{}/", self.disk.data().display()), "");
-        Ok(Some(format!("broker {} ended by itself ({status}): {last}", self.id)))
+        Ok(Some(format!("broker {} exited ({status}): {last}", self.id)))
     }
 
     pub(crate) fn process(&self) -> Result<u32> {

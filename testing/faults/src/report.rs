@@ -107,22 +107,23 @@ fn seconds(nanoseconds: u64) -> String {
 /// The whole page.
 pub(crate) fn markdown(rows: &[Row], seed: u64) -> String {
     let mut text = String::from(
-        "# Failure modes\n\n\
-         <!-- Written by `cargo xtask faults --out docs/concepts/failure-modes.md`. -->\n\n\
-         Real broker processes, each in a network namespace of its own, are hurt while librdkafka and Java clients \
-         write and read, and clients of the crate `client` copy what was written in transactions. A checker after the rules of Jepsen's Kafka workload judges what they saw. *Other breaches* \
-         are offsets with two values, records out of order, polls or committed offsets that went back, records that \
-         the group never read, transactions that are lost, there twice or in part, aborted ones that were read, keys of a \
-         compacted topic without their last value, brokers that did not end as asked. *Failed* are writes given up after all retries. \
-         The *longest wait* is the longest time without an acknowledgement from a partition, for librdkafka / Java, and \
-         without a committed transaction.\n\n\
-         | scenario | brokers | acknowledged | transactions | lost | duplicated | other breaches | failed | longest wait |\n\
-         |---|--:|--:|--:|--:|--:|--:|--:|--:|\n",
+        "# Failure modes\n\n<!-- Written by `cargo xtask faults --out \
+         docs/concepts/failure-modes.md`. -->\n\nThis report shows how a cluster behaves when \
+         processes, networks and disks fail. Each broker runs in a separate network namespace \
+         while librdkafka and Java clients produce and consume, and Rust clients copy the \
+         records in transactions. A checker applies the rules of Jepsen's Kafka workload.\n\n- \
+         *Other violations*: conflicting or reordered records, offsets that moved backwards, \
+         unread records, lost, duplicated or partial transactions, aborted reads, stale \
+         compacted keys, and failed shutdowns.\n- *Failed*: writes that exhausted their \
+         retries.\n- *Longest wait*: the longest gap between a partition's acknowledgements for \
+         librdkafka / for Java / between committed transactions.\n\n| scenario | brokers | \
+         acknowledged | transactions | lost | duplicated | other violations | failed | longest \
+         wait |\n|---|--:|--:|--:|--:|--:|--:|--:|--:|\n",
     );
     for row in rows {
         let _ = writeln!(text, "| {} |", row.cells().join(" | "));
     }
-    text.push_str("\n## What happens, and what a user sees\n\n");
+    text.push_str("\n## Scenarios\n\n");
     text.push_str(&stories(rows));
     let _ = write!(text, "\n## Settings\n\n{}\n", load::quoted());
     let mut sizes: Vec<usize> = rows.iter().map(|row| row.brokers).collect();
@@ -163,10 +164,10 @@ fn stories(rows: &[Row]) -> String {
 }
 
 /// What these runs do not show.
-const LIMITS: &str = "\n\n## What these runs do not show\n\n\
-    Processes die, the machine does not: what was not synced survives in the page cache. The simulation loses it. \
-    A failing disk fails writes and syncs, not reads. A slow disk is one that the kernel throttles by operations. \
-    Where the kernel has no `netem`, loss and delay are made by a program between two network interfaces.";
+const LIMITS: &str = "\n\n## Limits of these tests\n\nOnly processes are killed, so unsynced \
+    data survives in the page cache. The simulator covers power loss. Disk faults affect writes \
+    and syncs, not reads. A slow disk is throttled by operation count. Without `netem` in the \
+    kernel, a user-space relay injects packet loss and delay.";
 
 #[cfg(test)]
 mod tests {
@@ -212,7 +213,7 @@ mod tests {
         let text = markdown(&[row(scenario, lines), failed], 7);
         assert!(text.contains("| kill-leader | 3 | 1 | 0 | 1 | 0 | 0 | 1 | 2.0 s |\n"), "{text}");
         assert!(text.contains("| kill-leader | 1 | no verdict: no way |\n"), "{text}");
-        assert_eq!(text.matches("- **kill-leader**: The leader").count(), 1, "{text}");
+        assert_eq!(text.matches("- **kill-leader**: A partition leader").count(), 1, "{text}");
         assert!(text.contains("  - broker 0 ended\n"), "{text}");
     }
 }

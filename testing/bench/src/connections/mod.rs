@@ -50,11 +50,13 @@ pub(crate) fn plan(listeners: &Listeners) -> Plan {
 /// What the section says above its table.
 pub(crate) fn text() -> String {
     format!(
-        "A new broker for each of the three measurements of memory; the kernel's buffers of sockets are not counted. An idle \
-         connection has made one Metadata request. In the storm, beside the idle plain connections, {} clients connect by TLS, \
-         make a request and close, as fast as they can; meanwhile the requests on an established plain connection are timed. \
-         An unfinished request is {} MB of a frame of {} MB, sent as far as the broker reads it in {} s. Both brokers have \
-         `queued.max.request.bytes={REQUEST_BUDGET}`, which is Vltava's default; Kafka's is no limit.",
+        "Each memory measurement uses a new broker (the JVM is not warmed up) and excludes \
+         kernel socket buffers. An idle connection has sent one Metadata request. In the storm, \
+         {} additional clients repeatedly connect over TLS, send a request and disconnect, while \
+         requests on an established plaintext connection are timed. An unfinished request is up \
+         to {} MB of a {} MB frame, sent for {} s. Both brokers have \
+         `queued.max.request.bytes={REQUEST_BUDGET}`, Vltava's default. Kafka's default is \
+         unlimited.",
         storm::CLIENTS,
         unfinished::SENT_MB,
         unfinished::FRAME_MB,

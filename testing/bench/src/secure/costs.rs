@@ -48,12 +48,13 @@ impl Costs {
             return None;
         }
         let text = format!(
-            "One broker with three listeners; {VERSION}, `{CIPHER}`, a certificate with ECDSA P-256 and none of the client, {MECHANISM}. \
-             An authorizer holds for all listeners, so the broker has it and its {COUNT} ACLs throughout: the client is a super user \
-             in the first three settings, and an ordinary user in the last. {PARTITIONS} partitions, acks=all; records per broker CPU \
-             second. A step is the CPU for a record, divided by that of the line above.\n\n\
-             A new connection makes one Metadata request and is closed; no TLS session is resumed. An authorization is one call \
-             of Vltava's authorizer in the benchmark's own process, for ACLs in a random order."
+            "Records per broker CPU second, with {PARTITIONS} partitions, acks=all and \
+             **Vltava's default flush off**. One broker has three listeners and uses {VERSION}, \
+             `{CIPHER}`, an ECDSA P-256 server certificate and {MECHANISM}. Its {COUNT} ACLs are \
+             always loaded, but the client is a super user except in the ACLs rows. A *step* is \
+             the CPU per record relative to the row above.\n\nA new connection sends one \
+             Metadata request and closes, without TLS session resumption. An authorization is \
+             one in-process call to Vltava's authorizer, for ACLs in random order."
         );
         let connecting = self.connecting.table("broker CPU for a new connection");
         Some((text, self.table_of_rows() + &connecting + &self.table_of_decisions()))

@@ -90,10 +90,11 @@ impl Report {
 
 fn method() -> String {
     format!(
-        "One worker with one processing thread, one Vltava broker, topics of {PARTITIONS} partitions. Kafka Streams 4.3.1 has its defaults \
-         (RocksDB, a cache of 10 MiB, no compression), 1 GiB of heap, and Jackson for JSON; our worker has such a cache too, and \
-         compresses with lz4. Both commit every {} ms, and every {} ms with transactions. The apps are in `bench/drivers/streams` and \
-         `bench/src/bin/streams-worker`.",
+        "One worker with one processing thread, one Vltava broker, and topics of {PARTITIONS} \
+         partitions. Kafka Streams 4.3.1 uses its defaults (RocksDB, 10 MiB cache, no \
+         compression), a 1 GiB heap and Jackson. Vltava uses the same cache size and lz4. Both \
+         commit every {} ms, or every {} ms with transactions. The applications are in \
+         `testing/bench`.",
         Guarantee::AtLeastOnce.commit_interval_ms(),
         Guarantee::ExactlyOnce.commit_interval_ms(),
     )
@@ -101,34 +102,35 @@ fn method() -> String {
 
 fn throughput_method() -> String {
     format!(
-        "**Throughput**, in input records per CPU second of the worker. The topics are full before it starts. Time counts from its first record \
-         until it has committed the last, so wall time includes waiting for commits. The JVM's start, its warm-up and its compiler threads do \
-         not count: one JVM runs all rows, each app first for {} s uncounted, and the first one for {} s. Its peak memory includes the heap \
-         that earlier rows have grown. A row has figures only if both systems have the same results: all records, or of aggregates the last \
-         value of each key.\n\n\
-         A line has {WORDS_A_LINE} of {VOCABULARY} words. The windowed count and the stream-table join read clicks of {USERS} users. \
-         Nexmark's events are JSON from a generator of our own, in three topics, and its aggregates are updated with each bid. So these \
-         figures cannot be compared with published ones.",
+        "**Throughput** is input records per worker CPU second, on prefilled topics, from the \
+         first record to the last commit. JVM startup, warm-up and compiler threads are \
+         excluded. One JVM runs all rows and warms up for {} s per application ({} s for the \
+         first), so its peak memory includes heap from earlier rows. Both systems must produce \
+         the same records or, for aggregates, the same final values.\n\nA line has \
+         {WORDS_A_LINE} of {VOCABULARY} words. The windowed count and the stream-table join read \
+         clicks of {USERS} users. Nexmark uses a custom JSON generator with three topics and \
+         updates aggregates on every bid, so its figures are not comparable with published ones.",
         WARM_UP.as_secs(),
         FIRST_WARM_UP.as_secs(),
     )
 }
 
-const DECLARED: &str =
-    "**Declared apps**: the same in YAML, run by `vltava streams`, with the same results.";
+const DECLARED: &str = "**YAML applications**: the same topologies, run by `vltava streams`.";
 
 fn restoration_method() -> String {
     format!(
-        "**Restoration** of a table with rows of {ROW_BYTES} bytes, whose keys are in no order, from the start of the app until it runs. Both \
-         read the same changelog, which the benchmark has written without compression and without our headers. Then {LOOKUPS} rows are checked."
+        "**Restoration** of a table with {ROW_BYTES}-byte rows and unordered keys, from startup \
+         until the application runs. Both systems read the same uncompressed changelog, without \
+         Vltava's headers. Afterwards, {LOOKUPS} rows are verified."
     )
 }
 
 fn latency_method() -> String {
     format!(
-        "**Latency** of q1, at least once, from a producer to a consumer, which share the machine. Half load is half of a system's records per \
-         CPU second above. Both workers have `linger.ms=5`; Kafka Streams' default is 100. {} s count, after {} s. The producer sends every \
-         millisecond, and its own delay counts.",
+        "**Latency** of q1, at least once, from producer to consumer on the same machine. Half \
+         load is half of a system's throughput above. Both workers use `linger.ms=5` (Kafka \
+         Streams defaults to 100). The measurement lasts {} s, after {} s of warm-up. The \
+         producer sends every millisecond, and its delay is included.",
         latency::COUNTED.as_secs(),
         latency::WARM_UP.as_secs(),
     )

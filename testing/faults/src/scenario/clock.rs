@@ -12,8 +12,8 @@ pub(super) const ALL: &[Scenario] = &[Scenario {
     ..Scenario::new(
         "clock-jump",
         jump,
-        "The wall clock of a leader jumps an hour ahead, an hour back, and between the two every second for 10 s. \
-         Clients see nothing of it but the time stamps.",
+        "A leader's wall clock jumps an hour forward, an hour back, and then alternates every \
+         second for 10 s. Only timestamps are affected.",
     )
 }];
 

@@ -26,14 +26,14 @@ pub(super) const ALL: &[Scenario] = &[
     Scenario::new(
         "kill-compacting",
         kill,
-        "The leader of a compacted partition is killed while it compacts, three times, and started again after 3 s. Its log \
-         has the old segments or the new one, and is compacted again.",
+        "A leader is killed three times during compaction and restarted after 3 s. Its log has \
+         either the old segments or the new one, and is compacted again.",
     ),
     Scenario::new(
         "full-disk-compacting",
         full,
-        "The disk of a leader is full for 8 s from the middle of a compaction on. The compaction is given up, and done again \
-         when there is space.",
+        "A leader's disk fills up for 8 s during compaction. Compaction is aborted and retried \
+         when space is available.",
     )
     .on(Kind::Small),
 ];

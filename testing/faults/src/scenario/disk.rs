@@ -13,37 +13,37 @@ pub(super) const ALL: &[Scenario] = &[
     Scenario::new(
         "full-disk",
         full,
-        "The disk of a leader is full for 8 s. What does not fit is refused and sent again by its producers to those that \
-         lead instead, which they do at once; the broker takes part again when there is space.",
+        "A leader's disk is full for 8 s. Leadership moves immediately and producers retry. The \
+         broker rejoins when space is available.",
     )
     .on(Kind::Small)
     .in_short_set(),
     Scenario::new(
         "slow-disk",
         slow,
-        "The disk of a leader does 20 operations a second for 15 s. Writes to it wait for the disk; the other \
-         partitions do not.",
+        "A leader's disk is limited to 20 operations per second for 15 s. Only writes to that \
+         disk slow down.",
     )
     .on(Kind::Device),
     Scenario::new(
         "failing-disk",
         failing,
-        "The disk of a leader refuses all writes of new blocks for 8 s: syncing fails. Nothing is acknowledged on the \
-         strength of it; the broker ends, and is started again with what the disk had when it works again.",
+        "A leader's disk fails writes and syncs for 8 s. The broker exits without acknowledging \
+         them, and is restarted when the disk recovers.",
     )
     .on(Kind::Device),
     Scenario::new(
         "lost-disk",
         lost,
-        "A leader is killed and comes back with an empty disk under its old number. It counts as a new replica and is \
-         filled by the others; what they have acknowledged does not depend on it.",
+        "A leader is killed and restarts with an empty disk. It replicates all data from the \
+         other brokers.",
     )
     .of_brokers(3),
     Scenario::new(
         "stale-disk",
         stale,
-        "A leader is killed and comes back with its disk as it was 5 s before. It is behind, does not lead, and is \
-         filled up by the others.",
+        "A leader is killed and restarts with a 5 s old copy of its disk. It catches up before \
+         it can lead.",
     )
     .of_brokers(3),
 ];

@@ -11,43 +11,41 @@ pub(super) const ALL: &[Scenario] = &[
     Scenario::new(
         "kill-leader",
         leader,
-        "The leader of a partition is killed by SIGKILL, twice, and started again after 5 s. Another replica takes \
-         over; producers and consumers of its partitions wait until then. A single broker's clients wait until it \
-         is back.",
+        "A partition leader is killed twice and restarted after 5 s. Its clients wait until \
+         another replica takes over or, with one broker, until the restart.",
     )
     .in_short_set(),
     Scenario::new(
         "kill-all",
         everyone,
-        "All brokers are killed at once and started again after 3 s. All clients wait until a majority is back; what \
-         was acknowledged is on disk.",
+        "All brokers are killed and restarted after 3 s. Clients wait until a majority is back. \
+         Acknowledged records are on disk.",
     )
     .in_short_set(),
     Scenario::new(
         "kill-coordinator",
         coordinator,
-        "The coordinator of the consumers' group, which has the classic protocol, is killed, twice, and started again after \
-         5 s. The group pauses until another broker has loaded its offsets; producers notice only where it led their \
-         partitions.",
+        "The coordinator of a classic group is killed twice and restarted after 5 s. The group \
+         pauses until another broker has loaded its offsets.",
     ),
     Scenario::new(
         "kill-new-coordinator",
         new_coordinator,
-        "The same happens to the coordinator of the copiers' group, which has the new protocol of consumer groups (KIP-848). \
-         Its members keep their partitions.",
+        "The coordinator of a KIP-848 group is killed twice and restarted after 5 s. Members \
+         keep their partitions.",
     ),
     Scenario::new(
         "kill-transaction-coordinator",
         transaction_coordinator,
-        "The coordinator of a copier's transactions is killed and started again after 5 s. The copier goes on when another \
-         broker has loaded its transaction, and ends it as it was to end.",
+        "A transaction coordinator is killed and restarted after 5 s. Another broker loads the \
+         transaction, which then completes as intended.",
     )
     .in_short_set(),
     Scenario::new(
         "kill-controller",
         controller,
-        "The active controller is killed, twice, and started again after 5 s. Another voter takes over; partitions \
-         whose leader lives are written and read all the time.",
+        "The active controller is killed twice and restarted after 5 s. Another voter takes \
+         over. Partitions led by other brokers stay available.",
     )
     .of_brokers(3),
     Scenario::new(
@@ -62,15 +60,15 @@ pub(super) const ALL: &[Scenario] = &[
     Scenario::new(
         "successive-leaders",
         successive,
-        "Four leaders of the same partition are killed one after the other, each as soon as all replicas are in sync \
-         again. Each change costs its clients one pause.",
+        "Four successive leaders of a partition are killed, each once all replicas are in sync. \
+         Clients pause once per failover.",
     )
     .of_brokers(3),
     Scenario::new(
         "quorum-loss",
         quorum,
-        "A majority of the brokers is dead for 10 s. Nothing is acknowledged in that time, because no majority could \
-         hold it; everything goes on by itself when they are back.",
+        "A majority of brokers is down for 10 s. No write is acknowledged until they return. \
+         Recovery is automatic.",
     )
     .of_brokers(3),
 ];

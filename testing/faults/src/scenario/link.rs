@@ -10,14 +10,14 @@ pub(super) const ALL: &[Scenario] = &[
     Scenario::new(
         "lossy-network",
         lossy,
-        "Every broker's cable loses 5 % of all packets, delays the others by 20 to 60 ms and reorders them, for 20 s. \
-         Everything is slow; leaders may change when too much is lost at once.",
+        "For 20 s, every link drops 5 % of packets, and reorders and delays the rest by 20 to 60 \
+         ms. Requests slow down and leadership may change.",
     ),
     Scenario::new(
         "slow-cable",
         slow,
-        "One leader's cable delays everything by 200 ms each way for 15 s. Writes to its partitions take the delay \
-         once for the client and once for the other replicas; nothing changes hands.",
+        "A leader's link adds 200 ms each way for 15 s. Writes pay the delay twice, for the \
+         client and for replication. Leadership does not change.",
     ),
 ];
 

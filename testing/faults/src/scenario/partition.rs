@@ -11,50 +11,50 @@ pub(super) const ALL: &[Scenario] = &[
     Scenario::new(
         "unplugged-leader",
         unplugged,
-        "The leader of a partition is off the network for 12 s, for clients too. Another replica takes over; a single \
-         broker's clients wait.",
+        "A partition leader is disconnected from brokers and clients for 12 s. Another replica \
+         takes over, if there is one.",
     ),
     Scenario::new(
         "isolated-leader",
         isolated,
-        "The leader of a partition and the other brokers do not hear one another for 12 s, but clients reach all. It \
-         acknowledges nothing alone; another replica takes over, and clients find it.",
+        "A partition leader is disconnected from other brokers, but not from clients, for 12 s. \
+         It acknowledges nothing, and clients move to the new leader.",
     )
     .of_brokers(3)
     .in_short_set(),
     Scenario::new(
         "deaf-leader",
         deaf,
-        "The leader of a partition hears nothing from the other brokers for 12 s, though they hear it. Clients see what \
-         they see of an isolated leader.",
+        "Traffic from other brokers to a partition leader is dropped for 12 s. The effect is \
+         that of an isolated leader.",
     )
     .of_brokers(3),
     Scenario::new(
         "mute-leader",
         mute,
-        "The other brokers hear nothing from the leader of a partition for 12 s, though it hears them. Clients see what \
-         they see of an isolated leader.",
+        "Traffic from a partition leader to other brokers is dropped for 12 s. The effect is \
+         that of an isolated leader.",
     )
     .of_brokers(3),
     Scenario::new(
         "minority",
         minority,
-        "A minority of the brokers, the leader of a partition among them, is cut from the majority for 12 s. The \
-         majority goes on; the minority acknowledges nothing.",
+        "A minority that includes a partition leader is isolated for 12 s. Only the majority \
+         acknowledges writes.",
     )
     .of_brokers(3),
     Scenario::new(
         "bridge",
         bridge,
-        "The brokers fall into two halves for 12 s that only one broker reaches both of. Whoever has a majority around \
-         it goes on.",
+        "The cluster splits for 12 s, and one broker reaches both halves. Brokers that reach a \
+         majority continue.",
     )
     .of_brokers(3),
     Scenario::new(
         "majorities-ring",
         ring,
-        "Each broker reaches a majority for 12 s, but no two the same one: its neighbours in a ring. Leaders may change \
-         more than once; what is acknowledged is on a majority.",
+        "For 12 s, each broker reaches only its neighbours in a ring, so each sees a different \
+         majority. Leadership may change repeatedly.",
     )
     .of_brokers(5),
 ];

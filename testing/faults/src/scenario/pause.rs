@@ -10,15 +10,15 @@ pub(super) const ALL: &[Scenario] = &[
     Scenario::new(
         "pause-leader",
         leader,
-        "The leader of a partition stands still for 12 s, twice, and goes on. The others replace it once its heartbeat \
-         is overdue; when it goes on it is refused as a leader of an older epoch. Clients notice by their own \
-         request timeout, because its connections stay open.",
+        "A partition leader is suspended twice for 12 s. It is replaced when its session expires \
+         and fenced when it resumes. Its connections stay open, so clients wait for their \
+         request timeout.",
     ),
     Scenario::new(
         "pause-controller",
         controller,
-        "The active controller stands still for 12 s and goes on. Another voter takes over; the old one finds out that \
-         it is of an older epoch.",
+        "The active controller is suspended for 12 s. Another voter takes over, and the old \
+         controller steps down when it resumes.",
     )
     .of_brokers(3),
 ];

@@ -9,8 +9,8 @@ use crate::run::Run;
 pub(super) const ALL: &[Scenario] = &[Scenario::new(
     "rolling-restart",
     rolling,
-    "Each broker in turn is asked to end by SIGTERM, must do so with status 0 within 30 s, and is started again; the \
-     next one follows when all replicas are in sync. Leaders move away before a broker ends: no write fails.",
+    "Each broker in turn receives SIGTERM, must exit with status 0 within 30 s, and restarts. \
+     Leadership moves first, so no write fails.",
 )
 .that_fails_no_write()
 .in_short_set()];

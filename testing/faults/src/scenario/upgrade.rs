@@ -16,10 +16,8 @@ pub(super) const ALL: &[Scenario] = &[Scenario {
     ..Scenario::new(
         "upgrade",
         upgrade,
-        "Brokers of an earlier release are restarted one after the other with this one, and back with the earlier one, \
-         which is possible until a feature of this one is finalized. They are restarted with this one again, its features \
-         are finalized, and clients begin to write in transactions. Clients see what they see of a rolling restart: no \
-         write fails.",
+        "Brokers are upgraded, downgraded and upgraded again, one at a time. Features are then \
+         finalized and clients start using transactions. No write fails.",
     )
     .that_fails_no_write()
 }];

@@ -15,9 +15,10 @@ pub(super) const ROW: Row = Row {
     name: "Change data capture",
     records: 400_000,
     beside: Some(("Kafka Connect 4.3.1, Debezium 3.6", "Kafka")),
-    text: "A standalone worker reads a snapshot of {records} rows of six columns from PostgreSQL, and then as many inserts from the log, \
-           in transactions of 1,000. Both have the same keys, write JSON without schemas into one partition of a Vltava broker, and warm \
-           up with a third as many. The start of the connector counts for the snapshot.",
+    text: "A standalone worker reads a PostgreSQL snapshot of {records} six-column rows, and \
+        then as many inserts from the log, in transactions of 1,000. Both workers have the same \
+        configuration, write schemaless JSON to one partition, and warm up with a third as many \
+        rows. The snapshot includes connector startup.",
     measure,
 };
 

@@ -14,8 +14,10 @@ pub(super) const ROW: Row = Row {
     name: "Replicator",
     records: 3_000_000,
     beside: Some(("Kafka Connect 4.3.1, MirrorMaker", "Kafka")),
-    text: "`MirrorSourceConnector` in a standalone worker copies {records} records of about 130 bytes in one partition from one Vltava \
-           broker to another, at least once, after a third as many to warm up. Both have the same keys. The start of the connector counts.",
+    text: "`MirrorSourceConnector` in a standalone worker copies one partition of {records} \
+        records of about 130 bytes between two Vltava brokers, at least once. Both workers have \
+        the same configuration and warm up with a third as many records. Connector startup is \
+        included.",
     measure,
 };
 

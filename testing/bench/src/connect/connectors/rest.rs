@@ -17,9 +17,9 @@ pub(super) const ROW: Row = Row {
     name: "REST proxy",
     records: 2_000_000,
     beside: None,
-    text: "32 connections post {records} records of about 130 bytes of JSON with keys to `/topics/NAME` (v2), 100 in a request, after a third \
-           as many to warm up. Client, proxy and one Vltava broker share the machine. At a fixed rate, a request's time counts from when it \
-           was due.",
+    text: "32 connections post {records} keyed JSON records of about 130 bytes to `/topics/NAME` \
+        (v2), 100 per request, after a warm-up with a third as many. At a fixed rate, latency is \
+        measured from the scheduled send time.",
     measure,
 };
 

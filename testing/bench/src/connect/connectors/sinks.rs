@@ -17,10 +17,11 @@ pub(super) const SEARCH: Row = Row {
     name: "OpenSearch sink",
     records: 400_000,
     beside: Some(("plain loop", "loop")),
-    text: "A standalone worker writes {records} records of about 130 bytes of JSON from one partition into OpenSearch, with keys as ids and \
-           offsets as versions; the index maps no field. Maven Central has no such connector, so beside it is a plain loop of our client \
-           (`bench/src/bin/plain-loop`), with one request of 2,000 documents at a time and no commits. The loop runs twice: it parses and \
-           writes each value, as the worker does, or it copies the bytes unseen.",
+    text: "A standalone worker writes {records} JSON records of about 130 bytes from one \
+        partition to an index without mappings, with keys as ids and offsets as versions. Maven \
+        Central has no such connector, so the baseline is a Rust loop \
+        (`testing/bench/src/bin/plain-loop`) that sends 2,000 documents at a time and commits \
+        nothing. The loop either parses each value, as the worker does, or copies its bytes.",
     measure: search,
 };
 
@@ -28,8 +29,9 @@ pub(super) const S3: Row = Row {
     name: "S3 sink",
     records: 2_000_000,
     beside: Some(("plain loop", "loop")),
-    text: "A standalone worker writes {records} records of about 130 bytes of JSON from one partition into 20 files of JSON lines in \
-           SeaweedFS. Beside it is the same plain loop as for OpenSearch, with the worker's client of S3 and one signed request for a file.",
+    text: "A standalone worker writes {records} JSON records of about 130 bytes from one \
+        partition to 20 files in SeaweedFS. The baseline is the same loop, with the worker's S3 \
+        client and one signed request per file.",
     measure: objects,
 };
 
