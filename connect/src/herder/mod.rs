@@ -9,7 +9,7 @@
 //! * [`machine`]: all decisions, without I/O; [`config_state`] is what the config topic says.
 //! * [`config_record`], [`status_record`]: the formats of the config and the status topic.
 //! * [`executor`], [`connector_run`]: carry out what the machine commands.
-//! * [`service`]: requests that read; [`edits`], `restarts`, [`offsets`]: those that change something; [`idle`]: whether work is left.
+//! * [`service`]: read requests; [`edits`], [`offsets`]: write requests; [`idle`]: idle detection.
 //! * `cluster`: the leader, and requests that are forwarded to it.
 //! * [`validate`]: whether a configuration works; `live`: whether its system takes it; `files`: which files it may name.
 //!
@@ -31,10 +31,8 @@ pub mod machine;
 pub mod names;
 pub mod offsets;
 pub mod outbox;
-mod restarts;
 pub mod service;
 pub mod status_record;
-mod stopped;
 mod task_events;
 pub mod validate;
 

@@ -2,6 +2,11 @@
 //!
 //! A source's are in the offset topic: `{"partition":{"filename":"a"},"offset":{"position":3}}`. A sink's are those of
 //! its consumer group: `{"partition":{"kafka_topic":"t","kafka_partition":0},"offset":{"kafka_offset":5}}`.
+//!
+//! Whether a connector has stopped, so that its offsets may be changed.
+
+use std::sync::Arc;
+use std::time::Duration;
 
 use axum::http::Method;
 use client::OffsetSpec;
@@ -9,15 +14,24 @@ use protocol::Str;
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 
-use super::cluster::{Request, connector_path};
+use super::cluster::{Leader, Request, connector_path, rebalancing};
 use super::error::HerderError;
+use super::machine::Machine;
+use super::names::TargetState;
 use super::service::{Herder, Started};
 use crate::api::{ConnectError, OffsetMap, TopicPartition};
+use crate::config::Config;
 use crate::config::connector::CONNECTOR_CLASS;
 use crate::plugins::{AnyConnector, PluginKind};
 use crate::providers::Resolved;
 use crate::runtime::sink_task::group_id;
 use crate::runtime::source_offsets::{self, AlterError};
+
+const TOPIC: &str = "kafka_topic";
+const PARTITION: &str = "kafka_partition";
+const OFFSET: &str = "kafka_offset";
+/// How long a request waits for the tasks of a connector that is being stopped.
+const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// `ConnectorOffset`.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -26,16 +40,80 @@ pub struct ConnectorOffset {
     pub offset: Option<OffsetMap>,
 }
 
-const TOPIC: &str = "kafka_topic";
-const PARTITION: &str = "kafka_partition";
-const OFFSET: &str = "kafka_offset";
-
 impl From<AlterError> for HerderError {
     fn from(error: AlterError) -> HerderError {
         match error {
             AlterError::Store(error) => HerderError::Store(error),
             AlterError::Transaction(_) => HerderError::Timeout(error.to_string()),
         }
+    }
+}
+
+async fn delete_group(started: &Started, name: &str) -> Result<(), HerderError> {
+    match started.shared.client.admin().delete_group(&group_id(name)).await {
+        Err(error) if error.code() != Some(protocol::ErrorCode::GROUP_ID_NOT_FOUND) => {
+            Err(error.into())
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Commits offsets for a sink's group. Kafka deletes the offset of a partition that is reset, whose consumer then begins at the
+/// partition's start; here that start is committed.
+async fn alter_group(
+    started: &Started,
+    name: &str,
+    offsets: Vec<(TopicPartition, Option<i64>)>,
+) -> Result<(), HerderError> {
+    let admin = started.shared.client.admin();
+    let (mut commits, mut resets) = (Vec::new(), Vec::new());
+    for (partition, offset) in offsets {
+        match offset {
+            Some(offset) => commits.push((partition, offset)),
+            None => resets.push((partition, OffsetSpec::Earliest)),
+        }
+    }
+    for (partition, start) in admin.list_offsets(&resets).await {
+        commits.push((partition, start?.offset));
+    }
+    Ok(admin.alter_offsets(&group_id(name), &commits).await?)
+}
+
+fn sink_offset(one: &ConnectorOffset) -> Result<(TopicPartition, Option<i64>), HerderError> {
+    let wrong = |what: &str| HerderError::BadRequest(what.to_owned());
+    let topic = one.partition.get(TOPIC).and_then(Json::as_str).ok_or_else(|| {
+        wrong("The partition for a sink connector offset must contain the key 'kafka_topic'")
+    })?;
+    // Kafka takes numbers written as text, too.
+    let number = |json: &Json| match json {
+        Json::String(text) => text.parse().ok(),
+        other => other.as_i64(),
+    };
+    let partition = one
+        .partition
+        .get(PARTITION)
+        .and_then(number)
+        .and_then(|partition| i32::try_from(partition).ok())
+        .filter(|partition| *partition >= 0)
+        .ok_or_else(|| {
+            wrong("The partition for a sink connector offset must contain the key 'kafka_partition' with a number")
+        })?;
+    let offset = match &one.offset {
+        None => None,
+        Some(offset) => {
+            let offset = offset.get(OFFSET).and_then(number).filter(|offset| *offset >= 0);
+            Some(offset.ok_or_else(|| {
+                wrong("The offset for a sink connector must be null or contain the key 'kafka_offset' with a number")
+            })?)
+        }
+    };
+    Ok((TopicPartition::new(Str::copy(topic), partition), offset))
+}
+
+fn object(json: Json) -> OffsetMap {
+    match json {
+        Json::Object(map) => map,
+        _ => OffsetMap::new(),
     }
 }
 
@@ -142,74 +220,69 @@ impl Herder {
             None => Err(HerderError::BadRequest(format!("unknown connector class {class:?}"))),
         }
     }
-}
 
-async fn delete_group(started: &Started, name: &str) -> Result<(), HerderError> {
-    match started.shared.client.admin().delete_group(&group_id(name)).await {
-        Err(error) if error.code() != Some(protocol::ErrorCode::GROUP_ID_NOT_FOUND) => {
-            Err(error.into())
+    /// The configuration of a connector whose target is STOPPED, once everything of it has stopped.
+    pub(super) async fn stopped_config(
+        &self,
+        name: &str,
+        started: &Started,
+    ) -> Result<Arc<Config>, HerderError> {
+        let entry = self.entry(name)?;
+        if entry.target != TargetState::Stopped {
+            return Err(not_stopped(name));
         }
-        _ => Ok(()),
+        started.read_statuses().await?;
+        let stopped = tokio::time::timeout(STOP_TIMEOUT, self.wait_until_stopped(name, started));
+        stopped.await.map_err(|_| not_stopped(name))??;
+        Ok(entry.config)
     }
-}
 
-/// Commits offsets for a sink's group. Kafka deletes the offset of a partition that is reset, whose consumer then begins at the
-/// partition's start; here that start is committed.
-async fn alter_group(
-    started: &Started,
-    name: &str,
-    offsets: Vec<(TopicPartition, Option<i64>)>,
-) -> Result<(), HerderError> {
-    let admin = started.shared.client.admin();
-    let (mut commits, mut resets) = (Vec::new(), Vec::new());
-    for (partition, offset) in offsets {
-        match offset {
-            Some(offset) => commits.push((partition, offset)),
-            None => resets.push((partition, OffsetSpec::Earliest)),
+    /// Statuses do not show a task that is starting on another worker. The group does: that worker has it until it has stopped it.
+    async fn wait_until_stopped(&self, name: &str, started: &Started) -> Result<(), HerderError> {
+        let (mut changes, mut roles) = (self.changes(), started.role.subscribe());
+        let is_stopped = || {
+            let machine = started.machine.lock();
+            let awaits_commit = self.settings.tasks.exactly_once && awaits_commit(&machine, name);
+            machine.is_stopped(name) && !awaits_commit
+        };
+        loop {
+            let role = roles.borrow_and_update().clone();
+            if matches!(role.leader, Leader::At(_)) {
+                return Err(rebalancing());
+            }
+            if role.others_have_no_tasks_of(name) && is_stopped() {
+                return Ok(());
+            }
+            let changed = tokio::select! {
+                changed = changes.changed() => changed,
+                changed = roles.changed() => changed,
+            };
+            changed.map_err(|_| HerderError::Closed)?;
         }
     }
-    for (partition, start) in admin.list_offsets(&resets).await {
-        commits.push((partition, start?.offset));
+
+    /// Comes last before offsets are written: during the waits, another leader may have resumed the connector.
+    pub(super) async fn check_still_stopped(
+        &self,
+        name: &str,
+        started: &Started,
+    ) -> Result<(), HerderError> {
+        started.catch_up_as_leader().await?;
+        if self.target(name)? == TargetState::Stopped { Ok(()) } else { Err(not_stopped(name)) }
     }
-    Ok(admin.alter_offsets(&group_id(name), &commits).await?)
 }
 
-fn sink_offset(one: &ConnectorOffset) -> Result<(TopicPartition, Option<i64>), HerderError> {
-    let wrong = |what: &str| HerderError::BadRequest(what.to_owned());
-    let topic = one.partition.get(TOPIC).and_then(Json::as_str).ok_or_else(|| {
-        wrong("The partition for a sink connector offset must contain the key 'kafka_topic'")
-    })?;
-    // Kafka takes numbers written as text, too.
-    let number = |json: &Json| match json {
-        Json::String(text) => text.parse().ok(),
-        other => other.as_i64(),
-    };
-    let partition = one
-        .partition
-        .get(PARTITION)
-        .and_then(number)
-        .and_then(|partition| i32::try_from(partition).ok())
-        .filter(|partition| *partition >= 0)
-        .ok_or_else(|| {
-            wrong("The partition for a sink connector offset must contain the key 'kafka_partition' with a number")
-        })?;
-    let offset = match &one.offset {
-        None => None,
-        Some(offset) => {
-            let offset = offset.get(OFFSET).and_then(number).filter(|offset| *offset >= 0);
-            Some(offset.ok_or_else(|| {
-                wrong("The offset for a sink connector must be null or contain the key 'kafka_offset' with a number")
-            })?)
-        }
-    };
-    Ok((TopicPartition::new(Str::copy(topic), partition), offset))
+/// Whether the commit of no tasks is still to come. Only after it are the last tasks fenced.
+fn awaits_commit(machine: &Machine, name: &str) -> bool {
+    let applied = machine.config().get(name).and_then(|entry| entry.applied.as_ref());
+    machine.is_replayed() && applied.is_some_and(|applied| !applied.tasks.is_empty())
 }
 
-fn object(json: Json) -> OffsetMap {
-    match json {
-        Json::Object(map) => map,
-        _ => OffsetMap::new(),
-    }
+fn not_stopped(name: &str) -> HerderError {
+    HerderError::BadRequest(format!(
+        "Connectors must be in the STOPPED state before their offsets can be modified. This can be done for \
+         the specified connector by issuing a 'PUT' request to the '/connectors/{name}/stop' endpoint"
+    ))
 }
 
 #[cfg(test)]

@@ -1,16 +1,13 @@
 //! Runs a sink task: consume → convert → transform → put; offsets are committed after the task has flushed.
 //!
-//! * `consuming`: the loop; `putting`, `committing`, `partitions`, `topics`: its steps; `state`: what they share.
+//! * `consuming`: the loop; `partitions`: assignment changes; `state`: their shared state.
 //! * `buffer`: how much the consumer fetches ahead. `errant`: records that the task itself gives up.
 
 mod buffer;
-mod committing;
 mod consuming;
 mod errant;
 mod partitions;
-mod putting;
 mod state;
-mod topics;
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;

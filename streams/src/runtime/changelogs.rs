@@ -1,12 +1,65 @@
 //! Writes changelogs, and asks the brokers where they end and whether they have lost records.
+//!
+//! Reads the committed records of changelogs into the states of tasks. The next records are fetched while these are applied.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use client::{
+    AutoOffsetReset, Consumer, ConsumerConfig, ConsumerRecord, Isolation, OffsetSpec,
+    OffsetWithEpoch, TopicPartition,
+};
 
 use super::error::SessionError;
+use super::polled::Polled;
 use super::sender::Sender;
-use super::workshop::Workshop;
-use crate::task::{Output, Task, store_specs};
+use super::workshop::{Workshop, now_ms};
+use crate::store::CACHE_BYTES;
+use crate::store::changelog::COMMIT_HEADER;
+use crate::store::epochs::UNKNOWN;
+use crate::task::{Output, Restoring, Task, store_specs};
 use crate::topology::Guarantee;
-use client::{OffsetSpec, OffsetWithEpoch, TopicPartition};
-use std::collections::BTreeMap;
+
+/// Records of one poll.
+const POLL_RECORDS: usize = 5_000;
+/// What a feed has fetched and not applied.
+const FETCHED_BYTES: usize = 16 * 1024 * 1024;
+/// What it fetches of one changelog at a time.
+const PARTITION_FETCH_BYTES: u32 = 4 * 1024 * 1024;
+/// What it has applied and not written, if the worker's cache is that large. Each write is a table that the engine has to merge with the
+/// others.
+const MAX_UNWRITTEN_BYTES: u64 = 64 * 1024 * 1024;
+
+/// A task with its changelogs, one a store.
+#[derive(Debug)]
+pub(super) struct Reading {
+    pub task: Restoring,
+    pub changelogs: Vec<Changelog>,
+}
+
+#[derive(Debug)]
+pub(super) struct Changelog {
+    pub id: TopicPartition,
+    /// The high watermark when the reading began.
+    pub end: i64,
+    /// Leader epoch at the end.
+    pub epoch: i32,
+}
+
+impl Reading {
+    /// Offsets between the state and the ends.
+    pub(super) fn lag(&self) -> i64 {
+        let stores = self.changelogs.iter().enumerate();
+        stores.map(|(store, log)| (log.end - self.task.next_offset(store)).max(0)).sum()
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Feed {
+    pub consumer: Consumer,
+    /// The changelogs whose records are applied, each with the index of its task and of its store.
+    pub places: BTreeMap<TopicPartition, (usize, usize)>,
+}
 
 impl Workshop {
     /// Writes claims and returns their offsets. What the tasks' earlier owners write from now on does not count.
@@ -107,4 +160,140 @@ impl Workshop {
         }
         Ok(())
     }
+
+    /// Asks where the tasks' changelogs end, and deals with states that cannot simply read on: those that are ahead, or too old.
+    pub(super) fn begin_reading(
+        &self,
+        tasks: Vec<Restoring>,
+    ) -> Result<Vec<Reading>, SessionError> {
+        let ids = |task: &Restoring| -> Vec<TopicPartition> {
+            let topics = task.specs().iter().map(|spec| spec.changelog(&self.application_id));
+            topics.map(|topic| TopicPartition::new(topic, task.id().partition)).collect()
+        };
+        let asked_ms = now_ms();
+        let all = tasks.iter().flat_map(ids).map(|id| (id, ())).collect();
+        let ends: BTreeMap<_, _> = self.ends(&all)?.into_iter().collect();
+        let changelog = |id| {
+            let (end, epoch) = ends.get(&id).map_or((0, -1), |at| (at.offset, at.leader_epoch));
+            Changelog { id, end, epoch }
+        };
+        let begin = |mut task: Restoring| {
+            task.set_wall_clock(asked_ms);
+            let changelogs: Vec<Changelog> = ids(&task).into_iter().map(changelog).collect();
+            let mut short = Vec::new();
+            for (store, log) in changelogs.iter().enumerate() {
+                if self.has_lost(&log.id, (log.end, log.epoch), task.position(store))? {
+                    short.push(store);
+                }
+            }
+            match short.is_empty() {
+                true => self.clear_if_outdated(
+                    &mut task,
+                    changelogs.iter().map(|log| log.end).enumerate(),
+                )?,
+                false => task.compare(short)?,
+            }
+            Ok(Reading { task, changelogs })
+        };
+        tasks.into_iter().map(begin).collect()
+    }
+
+    /// A feed of the changelogs for which `is_wanted` holds, given the offset from which each is to be read.
+    pub(super) fn open_feed(
+        &self,
+        tasks: &[Reading],
+        is_wanted: impl Fn(&Changelog, i64) -> bool,
+    ) -> Result<Option<Feed>, SessionError> {
+        let (mut places, mut starts) = (BTreeMap::new(), Vec::new());
+        for (index, Reading { task, changelogs }) in tasks.iter().enumerate() {
+            for (store, log) in changelogs.iter().enumerate() {
+                let next = task.next_offset(store);
+                if is_wanted(log, next) {
+                    places.insert(log.id.clone(), (index, store));
+                    // With the epoch, the consumer notices if the changelog loses records before the first one comes.
+                    let epoch = if next == 0 { UNKNOWN } else { task.position(store).1 };
+                    starts.push((&log.id, next, epoch));
+                }
+            }
+        }
+        if places.is_empty() {
+            return Ok(None);
+        }
+        let config = ConsumerConfig {
+            auto_offset_reset: AutoOffsetReset::Earliest,
+            isolation: Isolation::ReadCommitted,
+            max_poll_records: POLL_RECORDS,
+            max_partition_fetch_bytes: PARTITION_FETCH_BYTES,
+            ..ConsumerConfig::default()
+        };
+        let consumer = Consumer::new(&self.client, config);
+        consumer.limit_buffer(FETCHED_BYTES);
+        consumer.assign(places.keys().cloned().collect());
+        starts
+            .into_iter()
+            .try_for_each(|(id, next, epoch)| consumer.seek_behind(id, next, epoch))?;
+        Ok(Some(Feed { consumer, places }))
+    }
+}
+
+impl Feed {
+    pub(super) fn poll(
+        &self,
+        workshop: &Workshop,
+        wait: Duration,
+    ) -> Result<Vec<ConsumerRecord>, SessionError> {
+        Ok(workshop.wait(self.consumer.poll(wait))??)
+    }
+
+    /// Applies the records of the last poll.
+    pub(super) fn apply(
+        &self,
+        records: Vec<ConsumerRecord>,
+        tasks: &mut [Reading],
+    ) -> Result<(), SessionError> {
+        let mut polled = Polled::new(records);
+        while let Some((id, records)) = polled.next_partition() {
+            let rows = records.filter_map(|record| {
+                let header = record.headers.into_iter().find(|(name, _)| *name == COMMIT_HEADER);
+                let row = (record.key?, record.value, record.timestamp_ms);
+                Some((record.offset, row, header.and_then(|(_, value)| value)))
+            });
+            let place = self.places.get(&id);
+            let place = place.and_then(|(index, store)| Some((tasks.get_mut(*index)?, *store)));
+            if let Some((Reading { task, .. }, store)) = place {
+                task.apply(store, rows)?;
+                task.note_epoch(store, self.consumer.leader_epoch(&id).unwrap_or(-1));
+            }
+        }
+        self.note_truncations(tasks);
+        Ok(())
+    }
+
+    /// The consumer goes back where a changelog has lost records. No record shows that if those in their place were aborted.
+    fn note_truncations(&self, tasks: &mut [Reading]) {
+        for (id, &(index, store)) in &self.places {
+            if let Some(Reading { task, .. }) = tasks.get_mut(index)
+                && let Some(position) = self.consumer.position(id)
+                && position < task.next_offset(store)
+            {
+                task.cut_back(store, position);
+            }
+        }
+    }
+}
+
+/// Has the task with the most rows in memory write them, if all together have too many.
+pub(super) fn limit_memory(tasks: &mut [Reading]) -> Result<(), SessionError> {
+    let bytes = |of: &Reading| of.task.unwritten_bytes() as u64;
+    let is_alone = tasks.len() == 1;
+    if tasks.iter().map(bytes).sum::<u64>() > MAX_UNWRITTEN_BYTES.min(*CACHE_BYTES)
+        && let Some(largest) = tasks.iter_mut().max_by_key(|of| bytes(of))
+    {
+        // The buffers of several tasks would add up to more than the limit.
+        match is_alone {
+            true => largest.task.checkpoint_keeping_buffers()?,
+            false => largest.task.checkpoint()?,
+        }
+    }
+    Ok(())
 }

@@ -2,17 +2,47 @@
 //!
 //! State needs them: brokers compact by the records of an unfinished commit, or of a worker that was replaced, unless those are in a
 //! transaction. So the worker changes before it opens its first task, and does without only while the group or the brokers rule them out.
+//!
+//! Workers of release 0.1 in the group, which read aborted changelog records as state.
+//!
+//! The producers and the commit interval for the guarantee in use.
+
+use std::time::{Duration, Instant};
+
+use client::{
+    ClientError, Compression, Lease, ProduceError, Producer, ProducerConfig, ProducerRecord,
+    TransactionCause, TransactionConfig, TransactionError,
+};
+use protocol::{ErrorCode, Str};
 
 use super::error::SessionError;
-use super::sender::Writer;
-use super::session::Session;
-use super::thread::StreamThread;
+use super::plain::Plain;
+use super::plan::Plan;
+use super::sender::{Sender, Writer};
+use super::thread::{Session, StreamThread};
 use super::transactions::Transactions;
-use crate::topology::Guarantee;
-use std::time::{Duration, Instant};
+use crate::topology::{Guarantee, TRANSACTIONAL_COMMIT_INTERVAL_MS};
+use crate::{Failure, Input, Output};
 
 /// Brokers may get transactions without a rebalance.
 const CHECK_INTERVAL: Duration = Duration::from_secs(30);
+/// Ends a worker's name in its group, by which others tell it from a worker of release 0.1.
+pub(super) const NAME_SUFFIX: &str = "-2";
+const LINGER_MS: u32 = 5;
+const BATCH_BYTES: usize = 128 * 1024;
+/// Longest record before compression. What the broker takes after it, the topic decides (`max.message.bytes`).
+const MAX_RECORD_BYTES: usize = 16 * 1024 * 1024;
+/// How much longer than the commit interval a transaction may take. Readers wait so long for one that a lost worker has left open.
+const TRANSACTION_GRACE: Duration = Duration::from_secs(10);
+/// Brokers limit the timeout of a transaction (`transaction.max.timeout.ms`).
+const MAX_TRANSACTION_INTERVAL: Duration = Duration::from_secs(60);
+/// The default of that limit.
+const MAX_TRANSACTION_TIMEOUT: Duration = Duration::from_secs(900);
+
+/// Such a name ends with a checksum of eight digits.
+fn is_of_first_release(name: &str) -> bool {
+    name.rsplit_once('-').is_some_and(|(_, last)| last.len() == 8)
+}
 
 impl StreamThread {
     /// Called at each assignment, before tasks are opened. Brokers that gave no transactions before are not waited for again.
@@ -67,7 +97,7 @@ impl StreamThread {
         if old.is_some() {
             session.attempt.cancel();
         } else if !session.attempt.is_running() {
-            let config = super::producers::config(&session.plan);
+            let config = producer_config(&session.plan);
             session.attempt.start(self.workshop.client.clone(), config, self.transaction_config());
         }
         Ok(old)
@@ -124,4 +154,136 @@ impl StreamThread {
         tracing::warn!(app = %self.workshop.application_id, reason, "the worker does without transactions for now: \
             state can become wrong if a changelog is compacted after a crash");
     }
+
+    async fn members_of_first_release(&self) -> Result<Vec<String>, ClientError> {
+        let group = self.workshop.admin.describe_group(&self.workshop.application_id).await?;
+        let names = group.members.iter().filter_map(|member| member.instance_id.as_deref());
+        Ok(names.filter(|name| is_of_first_release(name)).map(str::to_owned).collect())
+    }
+
+    pub(super) async fn member_of_first_release(&self) -> Result<Option<String>, ClientError> {
+        Ok(self.members_of_first_release().await?.pop())
+    }
+
+    /// The name under which the last worker in this state directory may still be in a classic group.
+    pub(super) fn previous_name(&self) -> Result<String, SessionError> {
+        let names = self.workshop.wait(self.members_of_first_release())?.unwrap_or_default();
+        let old = self.instance_id.strip_suffix(NAME_SUFFIX);
+        let found = names.into_iter().find(|name| Some(name.as_str()) == old);
+        Ok(found.unwrap_or_else(|| self.instance_id.clone()))
+    }
+
+    /// Shows whether such a worker has joined although this one uses transactions.
+    pub(super) fn show_first_release(&self) -> Result<(), SessionError> {
+        let Ok(name) = self.workshop.wait(self.member_of_first_release())? else { return Ok(()) };
+        let warning = name.map(|name| {
+            format!(
+                "`{name}` is of release 0.1, and may read aborted changelog records as state: stop it, delete its state \
+                 directory and upgrade it"
+            )
+        });
+        if let Some(warning) = &warning {
+            tracing::error!(app = %self.workshop.application_id, "{warning}");
+        }
+        self.workshop.board.set_group_warning(warning);
+        Ok(())
+    }
+
+    pub(super) fn commit_interval(&self, guarantee: Guarantee) -> Duration {
+        match guarantee {
+            Guarantee::AtLeastOnce => self.commit_interval,
+            // The interval was chosen for a worker whose readers do not wait for its commits.
+            Guarantee::ExactlyOnceV2 if self.workshop.topology.initial_guarantee() != guarantee => {
+                self.commit_interval.min(Duration::from_millis(TRANSACTIONAL_COMMIT_INTERVAL_MS))
+            }
+            Guarantee::ExactlyOnceV2 => self.commit_interval.min(MAX_TRANSACTION_INTERVAL),
+        }
+    }
+
+    fn transaction_timeout(&self) -> Duration {
+        let first = self.commit_interval(Guarantee::ExactlyOnceV2) + TRANSACTION_GRACE;
+        let factor = 2_u32.saturating_pow(self.carried.lock().timeout_doublings);
+        first.saturating_mul(factor).min(MAX_TRANSACTION_TIMEOUT)
+    }
+
+    /// Called when a session has failed. An app that has not asked for transactions may have steps that take longer than their timeout.
+    pub(super) fn raise_timeout(&self, sender: &Sender) {
+        let timeout = self.transaction_timeout();
+        if self.workshop.topology.guarantee().is_none()
+            && timeout < MAX_TRANSACTION_TIMEOUT
+            && sender.transactions().is_some_and(|open| open.is_open_longer_than(timeout))
+        {
+            self.carried.lock().timeout_doublings += 1;
+            tracing::warn!(app = %self.workshop.application_id, ?timeout,
+                "a transaction took longer than its timeout, which is doubled");
+        }
+    }
+
+    /// Takes the last doubling back if the brokers do not allow it.
+    fn lower_timeout(&self, error: &TransactionError) {
+        if let TransactionError::Fatal(TransactionCause::Client(error)) = error
+            && error.code() == Some(ErrorCode::INVALID_TRANSACTION_TIMEOUT)
+        {
+            let mut carried = self.carried.lock();
+            carried.timeout_doublings = carried.timeout_doublings.saturating_sub(1);
+        }
+    }
+
+    pub(super) fn transaction_config(&self) -> TransactionConfig {
+        let mut identity = TransactionConfig::new(self.name());
+        identity.transaction_timeout_ms =
+            self.transaction_timeout().as_millis().try_into().unwrap_or(u32::MAX);
+        identity
+    }
+
+    /// A sender for the guarantee in use. With transactions, it ends the one that this worker may have left open.
+    pub(super) fn new_sender(&self, plan: &Plan, lease: Lease) -> Result<Sender, SessionError> {
+        let client = &self.workshop.client;
+        let writer = match self.workshop.board.guarantee() {
+            Guarantee::AtLeastOnce => {
+                let handler = self.workshop.topology.error_handlers().production;
+                Writer::Plain(Plain::new(client, producer_config(plan), lease, handler))
+            }
+            Guarantee::ExactlyOnceV2 => {
+                let init =
+                    Transactions::init(client, producer_config(plan), self.transaction_config());
+                let made = self.workshop.wait(init)?;
+                Writer::Transactional(made.inspect_err(|error| self.lower_timeout(error))?)
+            }
+        };
+        Ok(self.sender_with(plan, writer))
+    }
+
+    pub(super) fn sender_with(&self, plan: &Plan, writer: Writer) -> Sender {
+        // It needs no lease: readers of changelogs recognise what comes too late.
+        Sender::new(writer, Producer::until_failure(&self.workshop.client, producer_config(plan)))
+    }
+}
+
+fn producer_config(plan: &Plan) -> ProducerConfig {
+    ProducerConfig {
+        linger_ms: LINGER_MS,
+        batch_size_bytes: BATCH_BYTES.min(plan.max_batch_bytes),
+        compression: Compression::Lz4,
+        delivery_timeout_ms: u32::MAX,
+        max_request_bytes: MAX_RECORD_BYTES,
+        ..ProducerConfig::default()
+    }
+}
+
+pub(super) fn record(output: Output) -> ProducerRecord {
+    ProducerRecord {
+        topic: output.topic,
+        partition: output.partition,
+        key: output.key,
+        value: output.value,
+        headers: output.headers,
+        timestamp_ms: (output.timestamp_ms >= 0).then_some(output.timestamp_ms),
+    }
+}
+
+/// The failure of an input whose result `topic` refuses.
+pub(super) fn refused(topic: &Str, of: &Input, error: &ProduceError) -> Failure {
+    let message = format!("the topic `{topic}` does not take its result: {error}");
+    Failure { step: topic.clone(), message, input: of.clone() }
 }

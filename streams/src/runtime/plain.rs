@@ -7,7 +7,7 @@
 
 use super::deliveries::{Pending, Wait};
 use super::error::SessionError;
-use super::producers::{record, refused};
+use super::guarantee::{record, refused};
 use super::results::Results;
 use crate::topology::ErrorHandler;
 use crate::{Failure, Input, Output};

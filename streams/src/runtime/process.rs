@@ -1,13 +1,22 @@
 //! Gives the tasks the wall clock and their queued records, and sends what they make.
+//!
+//! What a poll may give beside records that can be processed.
+//!
+//! The windows of one key go to one partition of an output topic, as with Kafka's `WindowedStreamPartitioner`.
+
+use std::time::Instant;
+
+use client::{ConsumeError, Consumer, ConsumerRecord, ProduceError, partition_for_key};
+use protocol::Str;
 
 use super::error::SessionError;
+use super::plan::Plan;
+use super::polled::is_same_partition;
 use super::results::Results;
-use super::session::Session;
-use super::thread::StreamThread;
+use super::thread::{Session, StreamThread};
 use super::workshop::now_ms;
 use crate::task::{Failure, Input, Task};
 use crate::topology::{ErrorHandler, Guarantee, TaskId};
-use std::time::Instant;
 
 /// Why a task has stopped processing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,6 +29,37 @@ enum Pause {
     Commit,
     /// It has set a timer that needs transactions.
     Transactions,
+}
+
+fn check_stopped(task: &Task) -> Result<(), SessionError> {
+    task.stopped_by().map_or(Ok(()), |failure| Err(SessionError::Record(Box::new(failure.clone()))))
+}
+
+/// Looks at what a poll gave beside a rebalance. Its records may be from before the positions were set, and other errors come
+/// again; but that the group refuses the member is said only once.
+pub(super) fn check_member(
+    polled: Result<Vec<ConsumerRecord>, ConsumeError>,
+) -> Result<(), SessionError> {
+    match polled {
+        Err(error @ ConsumeError::Group(_)) => Err(error.into()),
+        _ => Ok(()),
+    }
+}
+
+/// Records of a topic that was made anew must not be taken for those of the old one.
+pub(super) fn check_topics(
+    consumer: &Consumer,
+    plan: &Plan,
+    records: &[ConsumerRecord],
+) -> Result<(), SessionError> {
+    for record in records.chunk_by(is_same_partition).filter_map(<[_]>::first) {
+        let found = consumer.topic_id(&record.topic_partition());
+        let expected = plan.topic_ids.get(&record.topic);
+        if found.is_some() && found.as_ref() != expected {
+            return Err(SessionError::TopicReplaced(record.topic.clone()));
+        }
+    }
+    Ok(())
 }
 
 impl StreamThread {
@@ -194,8 +234,79 @@ impl StreamThread {
         self.workshop.board.set_dead_letter_topic(&letters.topic);
         Ok(())
     }
+
+    /// Records that were read, or the failure if it is not one to live with.
+    pub(super) fn readable(
+        &self,
+        session: &mut Session,
+        polled: Result<Vec<ConsumerRecord>, ConsumeError>,
+    ) -> Result<Vec<ConsumerRecord>, SessionError> {
+        match polled {
+            Ok(records) => {
+                check_topics(&session.consumer, &session.plan, &records).map(|()| records)
+            }
+            Err(ConsumeError::Corrupt { partition, offset, error }) => {
+                let again = session.unreadable.replace((partition.clone(), offset));
+                let failed_before = again.is_some_and(|again| again == (partition.clone(), offset));
+                if failed_before {
+                    let (topic, number) = (partition.topic.clone(), partition.partition);
+                    let input = Input { topic, partition: number, offset, ..Input::default() };
+                    let message = format!("it cannot be read: {error}");
+                    let step = Str::from_static("reading");
+                    let failures = vec![Failure { step, message, input }];
+                    let handler = self.workshop.topology.error_handlers().deserialization;
+                    let handled = self.handle(session, handler, failures);
+                    session.unless_lost(handled)?;
+                }
+                session.consumer.seek(&partition, offset + i64::from(failed_before))?;
+                Ok(Vec::new())
+            }
+            Err(ConsumeError::Client(error)) if error.is_retriable() => {
+                tracing::warn!(%error, "reading");
+                Ok(Vec::new())
+            }
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    pub(super) fn partition_windowed_keys(
+        &self,
+        results: &mut Results,
+    ) -> Result<(), SessionError> {
+        for (topic, window_bytes) in self.workshop.topology.windowed_outputs() {
+            let outputs = results.records.iter_mut();
+            let mut outputs = outputs
+                .filter(|output| output.topic == *topic && output.partition.is_none())
+                .peekable();
+            if outputs.peek().is_none() {
+                continue;
+            }
+            let metadata = self.workshop.wait(self.workshop.client.topic(topic))?;
+            let partitions = metadata.map_err(ProduceError::Metadata)?.partitions.len();
+            let partitions = i32::try_from(partitions).unwrap_or(i32::MAX);
+            for output in outputs {
+                let key = output
+                    .key
+                    .as_ref()
+                    .and_then(|key| key.get(..key.len().checked_sub(window_bytes)?));
+                output.partition = key.map(|key| partition_for_key(key, partitions));
+            }
+        }
+        Ok(())
+    }
 }
 
-fn check_stopped(task: &Task) -> Result<(), SessionError> {
-    task.stopped_by().map_or(Ok(()), |failure| Err(SessionError::Record(Box::new(failure.clone()))))
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use client::{ApiError, GroupError};
+    use protocol::ErrorCode;
+
+    #[test]
+    fn a_refused_join_ends_the_session_also_when_partitions_were_lost() {
+        let error = ApiError::new(ErrorCode::GROUP_AUTHORIZATION_FAILED);
+        let refused = GroupError::Refused { group: "app".to_owned(), error };
+        assert!(check_member(Err(refused.into())).is_err());
+        assert!(check_member(Ok(Vec::new())).is_ok());
+    }
 }

@@ -1,14 +1,85 @@
 //! Tasks come and go: when the group shares out the partitions, and when a transaction has to be made again.
+//!
+//! How a worker joins and leaves its group, under either protocol.
+//!
+//! Partitions that the group has given to others while their results were written.
+//!
+//! Opens the tasks for assigned partitions: has their states restored and repaired, and starts them.
+//!
+//! The loop polls meanwhile, so the other tasks go on and the group does not wait for this worker. Each new task starts when it is restored.
 
+use std::time::{Duration, Instant};
+
+use client::{
+    AssignmentStrategy, AutoOffsetReset, ConfigOp, ConsumeError, Consumer, ConsumerConfig,
+    GroupError, Isolation, RebalanceEvent, StreamsMember, TopicPartition,
+};
+use protocol::{ErrorCode, Str, Uuid};
+
+use super::assignment::{self, Inputs};
+use super::background::Background;
+use super::board::StatusBoard;
 use super::error::SessionError;
-use super::session::Session;
+use super::group_topology;
+use super::plan::Plan;
 use super::status::WorkerState;
-use super::thread::StreamThread;
-use super::{assignment, group_topology};
-use crate::task::store_specs;
-use crate::topology::TaskId;
-use client::{RebalanceEvent, TopicPartition};
-use std::time::Instant;
+use super::thread::{Session, StreamThread};
+use super::workshop::Workshop;
+use crate::task::{FinishError, Restoring, TaskParts, store_specs};
+use crate::topology::{GroupProtocol, TaskId};
+
+/// Few enough to be still in the processor's cache when they are processed.
+const MAX_POLL_RECORDS: usize = 500;
+/// In a classic group, a static member keeps its partitions this long while it restarts.
+const SESSION_TIMEOUT_MS: u32 = 10_000;
+/// The loop does not poll while it writes a lost changelog again, or waits for a schema registry.
+const MAX_POLL_INTERVAL_MS: u32 = 3_600_000;
+const STANDBY_REPLICAS: &str = "streams.num.standby.replicas";
+/// How often the group is asked about a worker that is not alone.
+const ASK_AGAIN: Duration = Duration::from_millis(100);
+
+impl Session {
+    /// Results that cannot be written because the partitions were lost are no failure of the session: the next poll reports
+    /// the loss, and until then nothing is committed.
+    pub(super) fn unless_lost(
+        &self,
+        written: Result<(), SessionError>,
+    ) -> Result<(), SessionError> {
+        match written {
+            Err(SessionError::Produce(_) | SessionError::DeadLetters { .. })
+                if self.sender.has_ended() =>
+            {
+                Ok(())
+            }
+            written => written,
+        }
+    }
+}
+
+/// Tasks that are assigned and do not run yet. Their inputs are paused.
+#[derive(Debug, Default)]
+pub(super) struct Restoration {
+    pub tasks: Inputs,
+    threads: Option<Background<Restoring>>,
+}
+
+impl Restoration {
+    pub(super) fn stop(&mut self, board: &StatusBoard) {
+        self.threads = None;
+        std::mem::take(&mut self.tasks).into_keys().for_each(|id| board.remove_task(id));
+    }
+
+    fn take_restored(&self) -> Result<Vec<Restoring>, SessionError> {
+        let mut restored = Vec::new();
+        while let Some(threads) = &self.threads
+            && restored.len() < self.tasks.len()
+            && let Some(state) = threads.next()?
+        {
+            restored.push(state);
+        }
+        Ok(restored)
+    }
+}
 
 impl StreamThread {
     pub(super) fn rebalance(
@@ -97,7 +168,7 @@ impl StreamThread {
         &self,
         session: &Session,
         assigned: &[TopicPartition],
-    ) -> Result<assignment::Inputs, SessionError> {
+    ) -> Result<Inputs, SessionError> {
         let (topology, application_id) = (&self.workshop.topology, &self.workshop.application_id);
         assignment::tasks(topology, application_id, &session.plan.inputs, assigned)
     }
@@ -127,5 +198,247 @@ impl StreamThread {
             self.workshop.board.set_state(WorkerState::Rebalancing, message);
         }
         self.open_tasks(session, wanted)
+    }
+
+    pub(super) fn is_in_streams_group(&self) -> bool {
+        self.workshop.topology.group_protocol() == GroupProtocol::Streams
+    }
+
+    /// A consumer that has not joined yet.
+    pub(super) fn new_consumer(&self) -> Consumer {
+        let config = ConsumerConfig {
+            group_id: Some(self.workshop.application_id.to_string()),
+            auto_offset_reset: AutoOffsetReset::Earliest,
+            isolation: Isolation::ReadCommitted,
+            max_poll_records: MAX_POLL_RECORDS,
+            max_poll_interval_ms: MAX_POLL_INTERVAL_MS,
+            ..ConsumerConfig::default()
+        };
+        if self.is_in_streams_group() {
+            return Consumer::new(&self.workshop.client, config);
+        }
+        // As a static member, a worker that has crashed gets its partitions back at once, and one with a copied state directory joins.
+        let (group_instance_id, session_timeout_ms) = (Some(self.name()), SESSION_TIMEOUT_MS);
+        let config = ConsumerConfig { group_instance_id, session_timeout_ms, ..config };
+        // A task reads the same partition of several topics, so that one worker must have them.
+        Consumer::classic(&self.workshop.client, config)
+            .with_strategy(AssignmentStrategy::OnlyRange)
+    }
+
+    pub(super) fn join(&self, consumer: &Consumer, plan: &Plan) -> Result<(), SessionError> {
+        if !self.is_in_streams_group() {
+            return Ok(consumer.subscribe(plan.inputs.keys().map(ToString::to_string).collect())?);
+        }
+        self.set_standby_replicas()?;
+        let (topology, application_id) = (&self.workshop.topology, &self.workshop.application_id);
+        let known = self.carried.lock().member_id.clone();
+        let mut who = StreamsMember::new(
+            known
+                .clone()
+                .unwrap_or_else(|| Uuid::from_random(fastrand::u128(..)).to_string().into()),
+            Str::copy(&self.process_id),
+            group_topology::describe(topology, application_id, &plan.inputs),
+        );
+        if known.is_none() {
+            who.previous_member_id = self.replace_member_id(&who.member_id);
+            who.previous_instance_id = Some(self.previous_name()?.into());
+            self.carried.lock().member_id = Some(who.member_id.clone());
+        }
+        Ok(consumer.join_streams_group(who)?)
+    }
+
+    /// A worker whose session has failed keeps its tasks for the next one, as a static member does: its states may be the only ones that are
+    /// whole. One that the group has refused has none to keep. Nothing of this arrives if the cluster is gone.
+    pub(super) fn close_consumer(&self, consumer: &Consumer, outcome: &Result<(), SessionError>) {
+        let stays = match outcome {
+            Ok(()) | Err(SessionError::Stopped | SessionError::Consume(ConsumeError::Group(_))) => {
+                false
+            }
+            Err(_) => self.is_in_streams_group(),
+        };
+        if stays {
+            let _ = self.workshop.wait(consumer.close_without_leaving());
+        } else {
+            self.carried.lock().member_id = None;
+            let _ = self.workshop.wait(consumer.close());
+        }
+    }
+
+    /// Leaves the streams group after a failed session that no other one follows.
+    pub(super) fn leave_group(&self) {
+        let Some(member_id) = self.carried.lock().member_id.take() else { return };
+        let (admin, group) = (&self.workshop.admin, &self.workshop.application_id);
+        if let Ok(Err(error)) = self.workshop.wait(admin.remove_streams_member(group, member_id)) {
+            tracing::warn!(app = %group, %error, "the worker stays in its group until its session is over");
+        }
+    }
+
+    /// Streams groups have no static members. So that the tasks of a worker that has crashed need not wait for the end of its session, the
+    /// next one in its state directory removes it from the group.
+    fn replace_member_id(&self, member_id: &str) -> Option<Str> {
+        let previous = std::fs::read_to_string(&self.member_file).ok();
+        if let Err(error) = std::fs::write(&self.member_file, member_id) {
+            tracing::warn!(%error, path = %self.member_file.display(), "the member id is not saved");
+        }
+        previous.filter(|id| id.parse::<Uuid>().is_ok()).map(Str::from)
+    }
+
+    /// The app runs also if the brokers refuse the number.
+    fn set_standby_replicas(&self) -> Result<(), SessionError> {
+        let (workshop, group) = (&self.workshop, &self.workshop.application_id);
+        let Some(replicas) = workshop.topology.standby_replicas() else { return Ok(()) };
+        let change = (STANDBY_REPLICAS.to_owned(), ConfigOp::Set(replicas.to_string()));
+        match workshop.wait(workshop.admin.alter_group_configs(group, vec![change]))? {
+            Err(error) if !error.is_retriable() => {
+                let notice = format!(
+                    "the group's {STANDBY_REPLICAS} cannot be set to {replicas}, and stays as it is: {error}"
+                );
+                tracing::warn!(app = %group, notice);
+                workshop.board.set_notice(notice);
+                Ok(())
+            }
+            set => Ok(set?),
+        }
+    }
+
+    /// Says what to do about a refusal that is due to the protocol.
+    pub(super) fn explain_refusal(&self, error: SessionError) -> SessionError {
+        let SessionError::Consume(ConsumeError::Group(GroupError::Refused { error: why, .. })) =
+            &error
+        else {
+            return error;
+        };
+        match (self.is_in_streams_group(), why.code) {
+            (true, ErrorCode::UNSUPPORTED_VERSION) => SessionError::NoStreamsGroups(why.clone()),
+            (true, ErrorCode::GROUP_ID_NOT_FOUND)
+            | (false, ErrorCode::INCONSISTENT_GROUP_PROTOCOL) => {
+                SessionError::OtherProtocol(why.clone())
+            }
+            _ => error,
+        }
+    }
+
+    /// Waits for all results of earlier assignments, which must not come behind those of the next one. If partitions were lost, the
+    /// old sender writes nothing more, and the session gets another.
+    pub(super) fn renew_sender(&self, session: &mut Session) -> Result<(), SessionError> {
+        let flushed = self.workshop.wait(session.sender.flush())?;
+        if session.sender.has_ended() {
+            session.sender = self.new_sender(&session.plan, session.consumer.lease())?;
+            return Ok(());
+        }
+        drop(session.sender.take_refused());
+        flushed
+    }
+
+    /// Why the session ends. That somebody else writes to a changelog, or that a transaction fails, may be
+    /// the first sign of a worker that has taken this one's name,
+    /// which the next session would take back: so this one remains a member until the coordinator has said whose the name is.
+    pub(super) fn unless_replaced(&self, consumer: &Consumer, error: SessionError) -> SessionError {
+        if !matches!(
+            error,
+            SessionError::Finish(FinishError::NotAlone { .. }) | SessionError::Transaction(_)
+        ) {
+            return error;
+        }
+        self.workshop.board.set_state(WorkerState::PendingError, Some(error.to_string()));
+        let failed = Instant::now();
+        while !self.workshop.stop.is_cancelled() && !consumer.is_confirmed_since(failed) {
+            self.sleep(ASK_AGAIN);
+            if let Ok(Err(refused @ ConsumeError::Group(_))) =
+                self.workshop.wait(consumer.poll(Duration::ZERO))
+            {
+                return refused.into();
+            }
+        }
+        error
+    }
+
+    /// `wanted` are all tasks that are assigned and do not run.
+    pub(super) fn open_tasks(
+        &self,
+        session: &mut Session,
+        wanted: Inputs,
+    ) -> Result<(), SessionError> {
+        let workshop = &self.workshop;
+        if wanted.is_empty() {
+            self.show_running(session);
+            return Ok(());
+        }
+        if wanted == session.restoration.tasks {
+            return Ok(());
+        }
+        session.restoration.stop(&workshop.board);
+        let mut states = Vec::new();
+        for (id, inputs) in &wanted {
+            session.consumer.pause(inputs);
+            let shown = inputs.iter().map(|input| (input.topic.to_string(), input.partition));
+            workshop.board.task_restoring(*id, shown.collect());
+            states.push(workshop.open_state(&session.plan, *id)?);
+        }
+        let restore = |workshop: &Workshop, restored: &_| workshop.restore(states, restored);
+        let threads = Some(Background::start(workshop, "restore", restore)?);
+        session.restoration = Restoration { tasks: wanted, threads };
+        Ok(())
+    }
+
+    /// Starts the tasks that are restored. Whatever was polled must be in the queues.
+    pub(super) fn start_restored(&self, session: &mut Session) -> Result<(), SessionError> {
+        let restored = session.restoration.take_restored()?;
+        if restored.is_empty() {
+            return Ok(());
+        }
+        self.workshop.check_task_topics(&session.plan)?;
+        // It must not time out while the offsets of the new tasks are waited for.
+        if session.sender.is_in_transaction() {
+            self.commit(session)?;
+        }
+        let (workshop, is_first) = (&self.workshop, session.tasks.is_empty());
+        let (ids, mut all_inputs): (Vec<TaskId>, _) =
+            (restored.iter().map(Restoring::id).collect(), Vec::new());
+        for state in restored {
+            let inputs = session.restoration.tasks.remove(&state.id()).unwrap_or_default();
+            let mut task = workshop.repair(state, &mut session.sender)?;
+            task.limit_timestamps(workshop.topology.max_timestamp_ahead_ms());
+            task.set_output_partitions(&session.plan.partitions);
+            task.connect_globals(&workshop.topology, &session.globals.stores);
+            workshop.board.task_running(task.id(), task.counters());
+            all_inputs.extend(inputs.iter().cloned());
+            session.tasks.insert(task, inputs, workshop.topology.max_task_idle_ms());
+        }
+        session.consumer.resume(&all_inputs);
+        self.set_positions(session, &all_inputs)?;
+        workshop.answer_from_tasks(session, &ids)?;
+        if is_first {
+            session.last_commit = Instant::now();
+        }
+        if session.restoration.tasks.is_empty() {
+            session.restoration.threads = None;
+            self.show_running(session);
+        }
+        Ok(())
+    }
+
+    fn show_running(&self, session: &Session) {
+        let idle = session.tasks.is_empty().then(|| "other workers have all partitions".to_owned());
+        self.workshop.board.set_state(WorkerState::Running, idle);
+    }
+}
+
+impl Workshop {
+    pub(super) fn open_state(&self, plan: &Plan, id: TaskId) -> Result<Restoring, SessionError> {
+        let specs = store_specs(&self.topology, id.subtopology);
+        let names: Vec<&str> = specs.iter().map(|spec| spec.name.as_str()).collect();
+        Ok(Restoring::open(TaskParts {
+            id,
+            topology: &self.topology,
+            application_id: &self.application_id,
+            topic_ids: plan.topic_ids.clone(),
+            engine: self
+                .topology
+                .engine_of(id.subtopology)
+                .unwrap_or(&self.engine.with_stop(&self.stop))
+                .open(&names, id.partition)?,
+            incarnation: fastrand::u64(..),
+        })?)
     }
 }

@@ -2,15 +2,32 @@
 //!
 //! Only committed records are read, but up to the high watermark: a transaction that the task's last owner has left open may still be
 //! committed, so its end is waited for.
+//!
+//! Local state that is too old to be brought up to date: compaction may have removed tombstones that it has not seen.
+//!
+//! Repairs what a crash has left in the changelogs of a restored task.
+//!
+//! Standby tasks: one thread follows their changelogs into the local stores, and writes checkpoints. A task that becomes active here is
+//! opened like any other, and finds little left to read.
+//!
+//! The thread works in passes. Each one opens the states anew, and so finds those whose changelogs have lost records or that are too old.
 
-use super::background::Outcomes;
-use super::error::SessionError;
-use super::feed::{Feed, Reading, limit_memory};
-use super::workshop::Workshop;
-use crate::store::CACHE_BYTES;
-use crate::task::Restoring;
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::time::{Duration, Instant};
+
 use parking_lot::Mutex;
-use std::time::Duration;
+
+use super::background::{Background, Outcomes};
+use super::changelogs::{Feed, Reading, limit_memory};
+use super::error::SessionError;
+use super::limits;
+use super::plan::Plan;
+use super::sender::Sender;
+use super::workshop::{Workshop, now_ms};
+use crate::store::CACHE_BYTES;
+use crate::task::{Commit, Restoring, Task};
+use crate::topology::{Guarantee, TaskId};
 
 /// Each has its own connections and buffers.
 const MAX_THREADS: usize = 4;
@@ -21,9 +38,17 @@ const BATCH_OFFSETS: i64 = 50_000;
 /// Rows that a restored task may leave to the processing thread to write.
 const MAX_UNWRITTEN_BYTES: usize = 1024 * 1024;
 /// A poll that passes only markers returns no sooner.
-const POLL: Duration = Duration::from_millis(20);
+const RESTORE_POLL: Duration = Duration::from_millis(20);
 /// Polls without records after which the ends are asked for again.
 const IDLE_POLLS: u32 = 10;
+/// Kafka's default of `delete.retention.ms`, for a changelog that cannot be described.
+const DEFAULT_DELETE_RETENTION_MS: u64 = 86_400_000;
+/// By the wall clock, which also counts the time for which the machine was suspended.
+const PASS_MS: i64 = 60_000;
+const STANDBY_POLL: Duration = Duration::from_millis(100);
+/// What a task that is up to date has read in this time is read again after a crash.
+const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
+const PAUSE_AFTER_ERROR: Duration = Duration::from_secs(2);
 
 /// Those with the least to read come first, and those with nothing wait for no other.
 fn batches(mut tasks: Vec<Reading>) -> Vec<Vec<Reading>> {
@@ -43,6 +68,40 @@ fn batches(mut tasks: Vec<Reading>) -> Vec<Vec<Reading>> {
         }
     }
     batches
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Standbys {
+    tasks: BTreeSet<TaskId>,
+    thread: Option<Background<Infallible>>,
+}
+
+impl Standbys {
+    /// Follows these tasks from now on. The states of the others are written and closed when this returns.
+    pub(super) fn set(
+        &mut self,
+        workshop: &Workshop,
+        plan: &Plan,
+        tasks: BTreeSet<TaskId>,
+    ) -> Result<(), SessionError> {
+        if tasks == self.tasks {
+            return Ok(());
+        }
+        self.thread = None;
+        workshop.board.set_standbys(&tasks);
+        self.tasks.clone_from(&tasks);
+        if !tasks.is_empty() {
+            let plan = plan.clone();
+            let follow = move |workshop: &Workshop, _: &_| workshop.follow(&plan, &tasks);
+            self.thread = Some(Background::start(workshop, "standby", follow)?);
+        }
+        Ok(())
+    }
+
+    /// Fails if the database has, or a changelog was made anew. Other errors concern the standby tasks alone.
+    pub(super) fn check(&self) -> Result<(), SessionError> {
+        self.thread.as_ref().map_or(Ok(()), |thread| thread.next().map(drop))
+    }
 }
 
 impl Workshop {
@@ -120,7 +179,7 @@ impl Workshop {
     fn read_changelogs(&self, mut feed: Feed, tasks: &mut [Reading]) -> Result<(), SessionError> {
         let mut idle_polls = 0;
         while !feed.places.is_empty() {
-            let records = feed.poll(self, POLL)?;
+            let records = feed.poll(self, RESTORE_POLL)?;
             idle_polls = if records.is_empty() { idle_polls + 1 } else { 0 };
             if idle_polls == IDLE_POLLS {
                 idle_polls = 0;
@@ -160,4 +219,153 @@ impl Workshop {
         }
         Ok(())
     }
+
+    /// Clears the task's local state if it is behind a changelog for longer than that keeps its tombstones. `ends` are the ends of its
+    /// stores' changelogs, none of which has lost records that the state includes.
+    pub(super) fn clear_if_outdated(
+        &self,
+        task: &mut Restoring,
+        ends: impl Iterator<Item = (usize, i64)>,
+    ) -> Result<(), SessionError> {
+        let Some(age_ms) = task.local_age_ms(now_ms()) else { return Ok(()) };
+        // One offset is the marker of the state's own transaction. Another owner has written a claim and more.
+        let behind = ends.filter(|(store, end)| end - 1 > task.next_offset(*store));
+        let topics: Vec<String> = behind
+            .filter_map(|(store, _)| task.specs().get(store))
+            .map(|spec| spec.changelog(&self.application_id).to_string())
+            .collect();
+        if topics.is_empty() {
+            return Ok(());
+        }
+        let retentions_ms = self.wait(limits::delete_retentions_ms(&self.admin, &topics))??;
+        if retentions_ms.iter().any(|ms| age_ms > ms.unwrap_or(DEFAULT_DELETE_RETENTION_MS)) {
+            tracing::info!(task = %task.id(), age_ms,
+                "the local state is older than delete.retention.ms of its changelog, and is rebuilt from it");
+            task.clear_local()?;
+        }
+        Ok(())
+    }
+
+    /// Writes to the changelogs what they lack of the restored state. That changes no state, so it needs no transaction.
+    pub(super) fn repair(
+        &self,
+        restored: Restoring,
+        sender: &mut Sender,
+    ) -> Result<Task, SessionError> {
+        let mut ready = restored.finish()?;
+        if let Some(task) = ready.compensation() {
+            let claims = task.changelog_outputs(task.claims(), &self.application_id).collect();
+            task.claimed(&self.write_claims(sender, claims)?)?;
+        }
+        while let Some(mut part) = ready.next_part()? {
+            let ends = self.write_repair(sender, ready.task(), &mut part)?;
+            ready.written(&part, &ends)?;
+        }
+        let (mut task, mut commit) = ready.begin();
+        let ends = self.write_repair(sender, &task, &mut commit)?;
+        task.finish_commit(commit, &ends)?;
+        Ok(task)
+    }
+
+    fn write_repair(
+        &self,
+        sender: &mut Sender,
+        task: &Task,
+        commit: &mut Commit,
+    ) -> Result<Vec<Option<i64>>, SessionError> {
+        let records = std::mem::take(&mut commit.changelog);
+        let outputs = task.changelog_outputs(records, &self.application_id).collect();
+        let offsets = self.write_changelogs(sender, outputs, Guarantee::AtLeastOnce)?;
+        Ok(commit.ends(&mut offsets.into_iter()))
+    }
+
+    fn follow(&self, plan: &Plan, ids: &BTreeSet<TaskId>) -> Result<(), SessionError> {
+        loop {
+            match self.follow_once(plan, ids) {
+                Ok(()) => {}
+                Err(
+                    error @ (SessionError::Stopped
+                    | SessionError::Store(_)
+                    | SessionError::TopicReplaced(_)),
+                ) => return Err(error),
+                Err(error) => {
+                    tracing::warn!(%error, "the standby tasks go on from their checkpoints");
+                    ids.iter().for_each(|id| self.board.set_standby_lag(*id, None));
+                    self.wait(tokio::time::sleep(PAUSE_AFTER_ERROR))?;
+                }
+            }
+        }
+    }
+
+    fn follow_once(&self, plan: &Plan, ids: &BTreeSet<TaskId>) -> Result<(), SessionError> {
+        let opened = ids.iter().map(|id| self.open_state(plan, *id)).collect::<Result<_, _>>()?;
+        self.check_task_topics(plan)?;
+        let mut tasks = self.begin_reading(opened)?;
+        for of in tasks.iter_mut().filter(|of| !of.task.follows_changelogs()) {
+            self.read_to_ends(std::slice::from_mut(of))?;
+        }
+        // Such a state is later than its changelogs, and may be the only copy.
+        tasks.retain(|of| of.task.follows_changelogs());
+        let until_ms = now_ms().saturating_add(PASS_MS);
+        let outcome = match self.open_feed(&tasks, |_, _| true)? {
+            Some(feed) => self.read_on(&feed, &mut tasks, until_ms),
+            None => self.wait(tokio::time::sleep(Duration::from_millis(PASS_MS.unsigned_abs()))),
+        };
+        for Reading { task, .. } in &mut tasks {
+            self.board.add_unreadable(task.take_unreadable());
+            if task.is_cut() {
+                tracing::warn!(task = %task.id(), "a changelog has lost records: the standby copy is rebuilt");
+                task.clear_local()?;
+            } else if !matches!(outcome, Err(SessionError::Store(_))) {
+                task.checkpoint()?;
+            }
+        }
+        outcome
+    }
+
+    /// Reads until the pass is over, or a changelog has begun again.
+    fn read_on(
+        &self,
+        feed: &Feed,
+        tasks: &mut [Reading],
+        until_ms: i64,
+    ) -> Result<(), SessionError> {
+        let mut behind: BTreeSet<TaskId> = tasks.iter().map(|of| of.task.id()).collect();
+        let mut written = Instant::now();
+        loop {
+            let records = feed.poll(self, STANDBY_POLL)?;
+            if now_ms() > until_ms {
+                return Ok(());
+            }
+            self.board.add_standby_records(records.len() as u64);
+            feed.apply(records, tasks)?;
+            if tasks.iter().any(|of| of.task.is_cut()) {
+                return Ok(());
+            }
+            limit_memory(tasks)?;
+            let is_due = written.elapsed() >= CHECKPOINT_INTERVAL;
+            for of in tasks.iter_mut() {
+                let (id, (to_ends, lag)) = (of.task.id(), lags(feed, of));
+                if to_ends == 0 && behind.contains(&id) && of.task.note_caught_up() {
+                    behind.remove(&id);
+                }
+                if to_ends == 0 && is_due {
+                    of.task.checkpoint()?;
+                }
+                self.board.set_standby_lag(id, Some(lag));
+            }
+            if is_due {
+                written = Instant::now();
+            }
+        }
+    }
+}
+
+/// How many offsets a task is before the ends that its changelogs had when the pass began, and before the latest that are known.
+fn lags(feed: &Feed, of: &Reading) -> (u64, u64) {
+    of.changelogs.iter().fold((0, 0), |(to_ends, lag), log| {
+        let before = log.end - feed.consumer.position(&log.id).unwrap_or(0);
+        let now = feed.consumer.current_lag(&log.id).unwrap_or(0).max(before);
+        (to_ends + u64::try_from(before).unwrap_or(0), lag + u64::try_from(now).unwrap_or(0))
+    })
 }

@@ -1,6 +1,6 @@
 //! What a task has made and is not sent yet, with the inputs that it was made of.
 
-use super::producers::record;
+use super::guarantee::record;
 use crate::{Failure, Input, Output};
 use client::ProducerRecord;
 

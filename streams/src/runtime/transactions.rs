@@ -5,7 +5,7 @@
 
 use super::deliveries::{Failed, Pending, Wait};
 use super::error::SessionError;
-use super::producers::{record, refused};
+use super::guarantee::{record, refused};
 use super::refusals::{Fingerprint, Refusals, Sent, fingerprint};
 use super::results::Results;
 use crate::{Failure, Input, Output};

@@ -2,7 +2,7 @@
 
 use super::board::StatusBoard;
 use super::config::{StartError, WorkerConfig};
-use super::first_release::NAME_SUFFIX;
+use super::guarantee::NAME_SUFFIX;
 use super::status::{StandbyStatus, WorkerState, WorkerStatus};
 use super::thread::StreamThread;
 use super::workshop::Workshop;

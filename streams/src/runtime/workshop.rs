@@ -1,22 +1,50 @@
 //! What a worker's tasks are made with, and how its thread waits for the cluster.
+//!
+//! Opens stores to interactive queries.
+//!
+//! Fetches schemas before the records that need them are read or written, so that no record fails because a registry does not answer.
+//!
+//! Topics that were deleted and made anew during a session.
+//!
+//! Reads the topics of global tables into their stores: to their ends before the worker joins its group, then beside the input.
 
-use super::board::StatusBoard;
-use super::error::SessionError;
-use crate::FjallStores;
-use crate::query::LocalStores;
-use crate::topology::{RegistryFormats, Topology};
-use client::{Admin, Client};
-use protocol::Str;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use client::{
+    Admin, ApiError, AutoOffsetReset, Client, ConsumeError, Consumer, ConsumerConfig,
+    ConsumerRecord, Isolation, OffsetSpec, TopicPartition,
+};
+use protocol::Str;
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 
+use super::board::StatusBoard;
+use super::error::SessionError;
+use super::plan::Plan;
+use super::status::WorkerState;
+use super::tasks::input;
+use super::thread::Session;
+use crate::query::{LocalStores, OpenStore, Queryable};
+use crate::store::{GLOBAL_PARTITION, GlobalStores};
+use crate::topology::{RegistryFormats, TaskId, Topology};
+use crate::{Fetch, FjallStores, Input, StoreError};
+
 /// What a wait for the cluster may still take once the worker is to stop. Giving up is safe: it is what a crash does.
 const STOP_GRACE: Duration = Duration::from_secs(5);
-
 /// A wait for the cluster that people should know of.
 const LONG_WAIT: Duration = Duration::from_secs(10);
+/// Before a registry is asked again.
+const PAUSE: Duration = Duration::from_millis(500);
+/// A wait for an answer that people should know of.
+const SLOW: Duration = Duration::from_secs(1);
+/// Records of one poll.
+const POLL_RECORDS: usize = 5_000;
+/// A poll that passes only markers returns no sooner.
+const POLL: Duration = Duration::from_millis(20);
+/// Polls between two polls of the input, which a busy table must not keep waiting.
+const MAX_POLLS: usize = 10;
 
 /// What tasks are made with.
 #[derive(Clone, Debug)]
@@ -34,6 +62,28 @@ pub(super) struct Workshop {
     pub stop: CancellationToken,
     /// It is used beside the processing thread, which waits when it stops this one.
     pub is_background: bool,
+}
+
+/// The wall clock, in milliseconds since 1970.
+pub(super) fn now_ms() -> i64 {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    i64::try_from(now.as_millis()).unwrap_or(i64::MAX)
+}
+
+/// Queries are answered until this is dropped.
+pub(super) struct Answering<'a>(&'a LocalStores);
+
+impl Drop for Answering<'_> {
+    fn drop(&mut self) {
+        self.0.close();
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Globals {
+    pub stores: GlobalStores,
+    /// `None` without global tables.
+    consumer: Option<Consumer>,
 }
 
 impl Workshop {
@@ -60,10 +110,247 @@ impl Workshop {
             }
         })
     }
-}
 
-/// The wall clock, in milliseconds since 1970.
-pub(super) fn now_ms() -> i64 {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(now.as_millis()).unwrap_or(i64::MAX)
+    /// Begins a session's queries, once the global tables are read.
+    pub(super) fn answer_queries(&self, plan: &Plan) -> Result<Answering<'_>, StoreError> {
+        let answering = Answering(&self.queried);
+        self.queried.set_partitions(plan.inputs.clone());
+        for table in &self.topology.globals.tables {
+            let Some(store) = self.topology.queryable.get(&table.name) else { continue };
+            self.open_store(plan, (store, GLOBAL_PARTITION), [table.topic.clone()], None)?;
+        }
+        Ok(answering)
+    }
+
+    /// Once the tasks are restored.
+    pub(super) fn answer_from_tasks(
+        &self,
+        session: &Session,
+        ids: &[TaskId],
+    ) -> Result<(), StoreError> {
+        for id in ids {
+            let Some(part) = self.topology.subtopologies.get(id.subtopology) else { continue };
+            let stores = self.topology.queryable.values();
+            for store in stores.filter(|store| store.subtopology == Some(id.subtopology)) {
+                let inputs = part.sources.iter().map(|topic| topic.full_name(&self.application_id));
+                let member = Some(session.consumer.clone());
+                self.open_store(&session.plan, (store, id.partition), inputs, member)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn open_store(
+        &self,
+        plan: &Plan,
+        (store, partition): (&Queryable, i32),
+        inputs: impl IntoIterator<Item = Str>,
+        member: Option<Consumer>,
+    ) -> Result<(), StoreError> {
+        let with_id = |topic: Str| plan.topic_ids.get(&topic).map(|id| (topic, *id));
+        self.queried.open(OpenStore {
+            reader: self.engine.reader(&store.definition.name, partition)?,
+            definition: store.definition.clone(),
+            partition,
+            inputs: inputs.into_iter().filter_map(with_id).collect(),
+            member,
+        });
+        Ok(())
+    }
+
+    /// Waits until everything can be written.
+    pub(super) fn await_written_schemas(&self) -> Result<(), SessionError> {
+        // The registry may refuse one for the other, and a sink without a schema would wait for the one that comes after it.
+        if let Some(subject) = self.registry_formats.subject_with_two_schemas() {
+            return Err(SessionError::TwoSchemas(subject.to_owned()));
+        }
+        while !self.fetch_all(self.registry_formats.for_writing())? {}
+        Ok(())
+    }
+
+    /// Waits until `input` can be read. A bounded cache may have lost its schema since it was polled.
+    pub(super) fn await_schemas(&self, input: &Input) -> Result<(), SessionError> {
+        while self.registry_formats.are_read() && !self.fetch_all(self.schemas_of(input))? {}
+        Ok(())
+    }
+
+    /// What has to be fetched before `input` is read.
+    pub(super) fn schemas_of<'a>(&'a self, input: &'a Input) -> impl Iterator<Item = Fetch<'a>> {
+        self.registry_formats.for_reading(&input.topic, input.key.as_ref(), input.value.as_ref())
+    }
+
+    /// The records of a poll, once their schemas are there. If one is not, there are none, and a later poll gives them again; the worker
+    /// goes on to commit, and stays in its group.
+    pub(super) fn with_schemas(
+        &self,
+        session: &Session,
+        records: Vec<ConsumerRecord>,
+    ) -> Result<Vec<ConsumerRecord>, SessionError> {
+        let formats = &self.registry_formats;
+        if !formats.are_read() || records.is_empty() {
+            return Ok(records);
+        }
+        let fetches = records
+            .iter()
+            .flat_map(|r| formats.for_reading(&r.topic, r.key.as_ref(), r.value.as_ref()));
+        // A worker that is to stop commits what it has processed.
+        if self.fetch_all(fetches).unwrap_or(false) {
+            self.board.set_registry_wait(None);
+            return Ok(records);
+        }
+        let firsts: BTreeMap<_, _> =
+            records.iter().rev().map(|r| (r.topic_partition(), r.offset)).collect();
+        let assigned = session.consumer.assignment();
+        for (partition, offset) in firsts.into_iter().filter(|(id, _)| assigned.contains(id)) {
+            session.consumer.seek(&partition, offset)?;
+        }
+        Ok(Vec::new())
+    }
+
+    /// Whether all went well. After a failure, which the status shows, it pauses.
+    fn fetch_all<'a>(
+        &self,
+        fetches: impl Iterator<Item = Fetch<'a>>,
+    ) -> Result<bool, SessionError> {
+        for fetch in fetches {
+            let fetched = self.runtime.block_on(self.stop.run_until_cancelled(self.shown(fetch)));
+            if !fetched.ok_or(SessionError::Stopped)? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    async fn shown(&self, mut fetch: Fetch<'_>) -> bool {
+        let fetched = match tokio::time::timeout(SLOW, &mut fetch).await {
+            Ok(fetched) => fetched,
+            Err(_) => {
+                if self.board.registry_wait().is_none() {
+                    self.board.set_registry_wait(Some("it has not answered yet"));
+                }
+                fetch.await
+            }
+        };
+        self.board.set_registry_wait(fetched.as_ref().err().map(String::as_str));
+        if fetched.is_err() {
+            tokio::time::sleep(PAUSE).await;
+        }
+        fetched.is_ok()
+    }
+
+    /// Ends the session if one of `topics` is another topic than the plan's. Returns the error of one that the brokers do not describe.
+    pub(super) fn check_topic_ids(
+        &self,
+        plan: &Plan,
+        topics: impl Iterator<Item = Str>,
+    ) -> Result<Option<ApiError>, SessionError> {
+        let names: BTreeSet<String> = topics.map(|topic| topic.to_string()).collect();
+        if names.is_empty() {
+            return Ok(None);
+        }
+        let mut missing = None;
+        for topic in self.wait(self.admin.describe_topics(&Vec::from_iter(names)))?? {
+            let name = Str::from(topic.name);
+            if topic.error.is_some() {
+                missing = topic.error;
+            } else if plan.topic_id(&name) != topic.topic_id {
+                return Err(SessionError::TopicReplaced(name));
+            }
+        }
+        Ok(missing)
+    }
+
+    /// Before a task starts or is copied. A new changelog, as after a reset of the app, must not be taken for one that has lost its records
+    /// and be written again: the next session clears the local state. Of a new input, the group may have offsets that another worker has
+    /// committed: they count if this one has never begun to read the old topic.
+    pub(super) fn check_task_topics(&self, plan: &Plan) -> Result<(), SessionError> {
+        let changelogs = self.topology.stores().iter().map(|s| s.changelog(&self.application_id));
+        self.check_topic_ids(plan, changelogs.chain(plan.inputs.keys().cloned())).map(drop)
+    }
+
+    pub(super) fn open_globals(&self, plan: &Plan) -> Result<Globals, SessionError> {
+        let tables = &self.topology.globals.tables;
+        if tables.is_empty() {
+            return Ok(Globals::default());
+        }
+        self.board.set_state(WorkerState::Created, Some("reading global tables".to_owned()));
+        let stores = GlobalStores::open(&self.engine, tables, &plan.topic_ids)?;
+        let mut partitions = BTreeMap::new();
+        for (topic, count) in &plan.globals {
+            partitions.extend((0..*count).map(|p| (TopicPartition::new(topic.clone(), p), ())));
+        }
+        let asked: Vec<_> =
+            partitions.keys().map(|id| (id.clone(), OffsetSpec::Earliest)).collect();
+        for (id, start) in self.wait(self.admin.list_offsets(&asked))? {
+            stores.clear_if_behind(&id.topic, id.partition, start?.offset)?;
+        }
+        let config = ConsumerConfig {
+            auto_offset_reset: AutoOffsetReset::Earliest,
+            isolation: Isolation::ReadCommitted,
+            max_poll_records: POLL_RECORDS,
+            ..ConsumerConfig::default()
+        };
+        let consumer = Consumer::new(&self.client, config);
+        consumer.assign(partitions.keys().cloned().collect());
+        for id in partitions.keys() {
+            if let Some(next) = stores.position(&id.topic, id.partition) {
+                consumer.seek(id, next)?;
+            }
+        }
+        for (id, end) in self.ends(&partitions)? {
+            // An open transaction is not waited for.
+            while consumer.position(&id).is_none_or(|next| next < end.offset)
+                && consumer.current_lag(&id) != Some(0)
+            {
+                if self.stop.is_cancelled() {
+                    return Err(SessionError::Stopped);
+                }
+                self.read_globals(plan, &consumer, &stores, POLL)?;
+            }
+        }
+        Ok(Globals { stores, consumer: Some(consumer) })
+    }
+
+    /// Takes what has been fetched into the stores.
+    pub(super) fn update_globals(
+        &self,
+        plan: &Plan,
+        globals: &Globals,
+    ) -> Result<(), SessionError> {
+        let Some(consumer) = &globals.consumer else { return Ok(()) };
+        let partitions = consumer.assignment();
+        for _ in 0..MAX_POLLS {
+            let has_lag = partitions.iter().any(|id| consumer.current_lag(id) != Some(0));
+            if !has_lag || !self.read_globals(plan, consumer, &globals.stores, Duration::ZERO)? {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether there were records.
+    fn read_globals(
+        &self,
+        plan: &Plan,
+        consumer: &Consumer,
+        stores: &GlobalStores,
+        wait: Duration,
+    ) -> Result<bool, SessionError> {
+        let records = match self.wait(consumer.poll(wait))? {
+            Err(ConsumeError::Client(error)) if error.is_retriable() => return Ok(false),
+            polled => polled?,
+        };
+        super::process::check_topics(consumer, plan, &records)?;
+        let records: Vec<_> = records.into_iter().map(input).collect();
+        // A fetch may push another schema out of the cache, so there is none between finding a record's schema and applying the record.
+        let mut rest = records.as_slice();
+        while let Some((first, others)) = rest.split_first() {
+            self.await_schemas(first)?;
+            let known = others.iter().take_while(|next| self.schemas_of(next).next().is_none());
+            let part;
+            (part, rest) = rest.split_at(1 + known.count());
+            stores.apply(part)?;
+        }
+        Ok(!records.is_empty())
+    }
 }

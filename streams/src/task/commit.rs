@@ -1,15 +1,22 @@
 //! One task's part of a commit: the records for its changelogs, and the batch for its local store.
+//!
+//! How a task knows that nobody else writes to its changelogs: each record must land right behind what the task knows of them.
+//!
+//! A store keeps its kind. An edit of the app that changes it under the same name would misread every row, so the task stops instead.
 
-use super::{Changelog, FinishError, Output, Task};
-use crate::store::StoreError;
+use std::collections::BTreeSet;
+
+use bytes::Bytes;
+use protocol::{Str, Uuid};
+
+use super::{Failure, Input, Output, Task};
 use crate::store::changelog::{
-    COMMIT_HEADER, Change, ChangelogRecord, commit_records, lasting_progress, passing_progress,
+    COMMIT_HEADER, Change, ChangelogRecord, claim_record, commit_records, lasting_progress,
+    passing_progress,
 };
 use crate::store::meta::{Progress, StoreMeta};
-use crate::topology::{Guarantee, StoreSpec};
-use bytes::Bytes;
-use protocol::Str;
-use std::collections::BTreeSet;
+use crate::store::{KeyRange, StoreError};
+use crate::topology::{Guarantee, RowLayout, StoreSpec};
 
 /// A commit under way.
 #[derive(Debug)]
@@ -43,6 +50,69 @@ impl Commit {
             Some(offsets.nth(last)? + 1)
         };
         self.records.iter().map(end).collect()
+    }
+}
+
+/// A changelog record as a record to send.
+pub(crate) fn changelog_output(
+    record: ChangelogRecord,
+    specs: &[StoreSpec],
+    application_id: &str,
+    partition: i32,
+) -> Option<Output> {
+    let topic = specs.get(record.store)?.changelog(application_id);
+    Some(Output {
+        topic,
+        partition: Some(partition),
+        timestamp_ms: record.timestamp_ms,
+        key: Some(record.key),
+        value: record.value,
+        headers: vec![(Str::from_static(COMMIT_HEADER), Some(record.header))],
+    })
+}
+
+/// Why a commit was not taken into the local state.
+#[derive(Debug, thiserror::Error)]
+#[cfg_attr(not(feature = "simulation"), allow(unreachable_pub))]
+pub enum FinishError {
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// Whoever else wrote has the partition now, or had it for a while: the state is not what the changelog says.
+    #[error(
+        "another worker has written to the changelog of the store `{store}` since this one read it: the state is \
+         read again"
+    )]
+    NotAlone { store: Str },
+}
+
+impl From<FinishError> for StoreError {
+    fn from(error: FinishError) -> StoreError {
+        match error {
+            FinishError::Store(error) => error,
+            FinishError::NotAlone { ref store } => {
+                StoreError::Corrupt { store: store.to_string(), reason: error.to_string() }
+            }
+        }
+    }
+}
+
+/// A task's position in the changelog of one of its stores.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Changelog {
+    pub id: Uuid,
+    /// The next record that the state does not include.
+    pub next: i64,
+    /// Offset of the latest claim, which is the task's own once it has made one; -1 for none.
+    pub claim: i64,
+    /// Leader epoch of the record before `next`, if it is known.
+    pub epoch: i32,
+    /// The task has committed a transaction here, whose marker comes before anything else that it writes.
+    pub ends_with_marker: bool,
+}
+
+impl Changelog {
+    pub(super) fn new(id: Uuid, next: i64, epoch: i32) -> Changelog {
+        Changelog { id, next, claim: -1, epoch, ends_with_marker: false }
     }
 }
 
@@ -162,22 +232,90 @@ impl Task {
             .into_iter()
             .filter_map(move |r| changelog_output(r, specs, application_id, partition))
     }
-}
 
-/// A changelog record as a record to send.
-pub(crate) fn changelog_output(
-    record: ChangelogRecord,
-    specs: &[StoreSpec],
-    application_id: &str,
-    partition: i32,
-) -> Option<Output> {
-    let topic = specs.get(record.store)?.changelog(application_id);
-    Some(Output {
-        topic,
-        partition: Some(partition),
-        timestamp_ms: record.timestamp_ms,
-        key: Some(record.key),
-        value: record.value,
-        headers: vec![(Str::from_static(COMMIT_HEADER), Some(record.header))],
-    })
+    /// The records that claim the task's changelogs, one a store; none once it has claimed them. They must be
+    /// acknowledged before the first commit begins.
+    pub(crate) fn claims(&self) -> Vec<ChangelogRecord> {
+        let stores = if self.claimed { 0 } else { self.changelogs.len() };
+        let next = self.progress.commit + 1;
+        (0..stores)
+            .map(|store| claim_record(store, self.progress.incarnation, next, self.compensates))
+            .collect()
+    }
+
+    /// What is written to a store's changelog from now on is written under this leader epoch. The changelog ends at `end`: if it has lost
+    /// records that the state includes, the epoch of those stays, which shows it.
+    pub(crate) fn note_changelog_epoch(&mut self, store: usize, end: i64, epoch: i32) {
+        if let Some(changelog) = self.changelogs.get_mut(store).filter(|log| log.next <= end) {
+            changelog.epoch = epoch;
+        }
+    }
+
+    /// Where the claims were written. Fails when somebody else has written since the changelogs were read.
+    pub(crate) fn claimed(&mut self, offsets: &[i64]) -> Result<(), FinishError> {
+        for (store, offset) in offsets.iter().enumerate() {
+            self.check_written(store, *offset)?;
+            if let Some(changelog) = self.changelogs.get_mut(store) {
+                changelog.claim = *offset;
+                changelog.next = offset + 1;
+            }
+        }
+        self.claimed = true;
+        Ok(())
+    }
+
+    /// Whether what was written at `offset` is right behind all that the task knows of the store's changelog.
+    pub(super) fn check_written(&mut self, store: usize, offset: i64) -> Result<(), FinishError> {
+        let Some(&Changelog { next, ends_with_marker, .. }) = self.changelogs.get(store) else {
+            return Ok(());
+        };
+        if offset == next + i64::from(ends_with_marker) {
+            return Ok(());
+        }
+        if offset < next {
+            self.note_lost(store)?;
+        }
+        let names = self.stores.names();
+        Err(FinishError::NotAlone { store: names.get(store).cloned().unwrap_or_default() })
+    }
+
+    /// The changelog has lost records that the local state includes. Soon it may have more than there were, so the metadata says that
+    /// the state is ahead of it, whatever it has.
+    fn note_lost(&mut self, store: usize) -> Result<(), StoreError> {
+        self.stores.roll_back();
+        let mut metas = Vec::with_capacity(self.changelogs.len());
+        for index in 0..self.changelogs.len() {
+            let Some(bytes) = self.stores.engine().meta(index)? else { return Ok(()) };
+            let Ok(mut meta) = StoreMeta::decode(bytes) else { return Ok(()) };
+            if index == store {
+                meta.changelog_next = i64::MAX;
+            }
+            metas.push(meta.encode());
+        }
+        self.stores.commit(metas)
+    }
+
+    /// Records the layout of each store for the next commit, or stops the task if a store has rows of another one.
+    pub(super) fn check_layouts(&mut self) -> Result<(), StoreError> {
+        // Nothing is known of rows that no commit of ours has written.
+        let is_known = !self.progress.positions.is_empty();
+        for (store, name) in self.stores.names().into_iter().enumerate() {
+            let definition = self.stores.definition(store).ok();
+            let layout = definition.and_then(|store| RowLayout::of(store.kind).number());
+            let variable = self.stores.variables.named(&format!("{name}/layout"));
+            if is_known
+                && self.stores.variables.get(variable) != layout
+                && !self.stores.engine().range(store, &KeyRange::new(..), 1)?.is_empty()
+            {
+                let message = format!(
+                    "the store `{name}` has rows of another kind of store, or of other windows: undo the edit, or give the step \
+                     another name"
+                );
+                self.stopped_by = Some(Failure { step: name, message, input: Input::none() });
+                return Ok(());
+            }
+            self.stores.variables.set(variable, layout);
+        }
+        Ok(())
+    }
 }

@@ -1,7 +1,7 @@
 //! What running a record or a timer through a graph leads to.
 
 use super::cache::Cache;
-use super::run::Descent;
+use super::process::Descent;
 use super::{Input, ORIGIN_HEADER, Output, Room, TaskStores, Timers, change, origin};
 use crate::processor::StepFailure;
 use crate::record::{Origin, Record};

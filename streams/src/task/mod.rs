@@ -3,28 +3,22 @@
 //! A [`Task`] is given input records and gives records to send. After a crash it resumes from the positions that its *state*
 //! includes, whatever the group says, so that no input is counted twice.
 //!
-//! * `queues`: which input record is next; `source`, `process`, `run`, `graph`, `effects`, `room`, `timers`: what becomes of it; `failures`: the error handlers;
-//!   `cache`: merges updates.
-//! * `positions`, `origin`: what was read, and what was seen before.
+//! * `queues`: selects the next input record; `origin`: identifies duplicates.
+//! * `source`, `process`, `graph`, `effects`, `room`, `timers`, `cache`: record processing.
 //! * `stores`, `uncommitted`, `scan`, `variables`: the state between two commits; `recent`: committed rows in memory; `parsed`: values of rows.
-//! * `committer`: the steps of a worker's commit; `commit`, `claims`: one task's part in them.
+//! * `committer`: the steps of a worker's commit; `commit`: one task's part in them.
 //! * `restore`, `checkpoint`, `compare`, `rewrite`: a task before it is ready, and a standby task.
 
 mod cache;
 mod change;
 mod checkpoint;
-mod claims;
 mod commit;
 mod committer;
 mod compare;
 mod effects;
-mod failures;
 mod graph;
-mod layout;
 mod origin;
 mod parsed;
-mod partitioned;
-mod positions;
 mod process;
 mod queues;
 mod recent;
@@ -32,7 +26,6 @@ mod records;
 mod restore;
 mod rewrite;
 mod room;
-mod run;
 mod scan;
 #[cfg(feature = "simulation")]
 pub mod simulation;
@@ -42,11 +35,10 @@ mod timers;
 mod uncommitted;
 mod variables;
 
-pub(crate) use claims::FinishError;
-pub(crate) use commit::{Commit, changelog_output};
+pub(crate) use commit::{Commit, FinishError, changelog_output};
 pub(crate) use committer::{Committer, Step};
-pub(crate) use failures::MAX_LOGGED;
 pub use origin::ORIGIN_HEADER;
+pub(crate) use process::MAX_LOGGED;
 pub(crate) use queues::InputQueues;
 pub use records::{Failure, Input, Output, TaskCounters};
 pub(crate) use restore::Restoring;
@@ -63,7 +55,7 @@ use crate::store::changelog::CommitId;
 use crate::store::meta::Progress;
 use crate::store::{GlobalStores, KeyRange, StateStore};
 use crate::topology::{ErrorHandlers, StoreSpec, TaskId, Topology};
-use claims::Changelog;
+use commit::Changelog;
 use graph::Graph;
 use protocol::{Str, Uuid};
 use std::collections::BTreeMap;
@@ -103,7 +95,7 @@ pub struct Task {
     max_result_bytes: usize,
     /// `None` where the wall clock is not the real one.
     max_timestamp_ahead_ms: Option<i64>,
-    unfinished: Option<run::Unfinished>,
+    unfinished: Option<process::Unfinished>,
     cache: cache::Cache,
 }
 

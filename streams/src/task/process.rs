@@ -1,13 +1,132 @@
 //! How a task takes input records and the wall clock.
+//!
+//! One run of a task's graph, for a record or a timer: its results become records to send, and its failures go to their handlers.
+//!
+//! The error handlers: what becomes of a record that fails.
+//!
+//! Sinks whose partitions a function of the user's chooses.
+//!
+//! How far a task has read its inputs, and which records it has seen before.
 
-use super::effects::Effects;
+use std::collections::BTreeMap;
+
+use protocol::{Str, Uuid};
+
+use super::effects::{Effects, JsonText, TopicFormat};
 use super::graph::Graph;
-use super::run::{Cause, NO_INPUT};
-use super::{Clock, Failure, Input, Output, Task, Variable, origin};
-use crate::processor::Forwarded;
+use super::{Clock, Failure, Input, ORIGIN_HEADER, Output, Room, Task, Variable, origin};
+use crate::processor::{Forwarded, HeldRecord, StepFailure};
+use crate::record::{Origin, Record};
 use crate::store::StoreError;
-use crate::store::meta::{OriginOffset, OriginPartition};
-use protocol::Uuid;
+use crate::store::epochs::UNKNOWN;
+use crate::store::meta::{OriginOffset, OriginPartition, Position};
+use crate::topology::{ErrorHandler, OwnPartitioner};
+
+pub(super) const NO_INPUT: Cause<'static> = Cause { input: None, json: None, descent: None };
+/// Failures that are logged between two commits; all are counted.
+pub(crate) const MAX_LOGGED: usize = 10;
+/// Longest reason, in characters: it may quote the record, which may be of any size.
+const MAX_REASON: usize = 1_000;
+
+fn call_timers(
+    graph: &mut Graph,
+    clock: Clock,
+    now_ms: i64,
+    effects: &mut Effects<'_>,
+) -> Result<(), StoreError> {
+    while let Some((unit, timer)) = effects.timers.take_due(clock, now_ms) {
+        graph
+            .call(unit, effects, |processor, context| processor.on_timer(context, timer, now_ms))?;
+    }
+    Ok(())
+}
+
+/// The input record that results descend from, and the number of the next one.
+pub(super) type Descent = (OriginPartition, OriginOffset);
+
+/// What a graph is run for.
+#[derive(Clone, Copy)]
+pub(super) struct Cause<'a> {
+    /// `None` for the wall clock.
+    pub input: Option<&'a Input>,
+    pub json: Option<&'a JsonText>,
+    /// `None` in a task that is not repeatable.
+    pub descent: Option<Descent>,
+}
+
+/// A record of which a step has more results to forward.
+#[derive(Debug)]
+pub(super) struct Unfinished {
+    input: Input,
+    descent: Option<Descent>,
+}
+
+pub(super) fn origin_of(input: Option<&Input>) -> Origin {
+    match input {
+        Some(Input { topic, partition, offset, .. }) => {
+            Origin { topic: topic.clone(), partition: *partition, offset: *offset }
+        }
+        None => Origin { topic: Str::EMPTY, partition: -1, offset: -1 },
+    }
+}
+
+impl Failure {
+    /// Keeps the first characters of the reason.
+    pub(crate) fn shorten(&mut self) {
+        if let Some((end, _)) = self.message.char_indices().nth(MAX_REASON) {
+            self.message.truncate(end);
+            self.message.push('…');
+        }
+    }
+
+    /// Logs a record that is skipped, unless `logged` says that enough were.
+    pub(crate) fn skip(mut self, logged: &mut usize) {
+        if *logged < MAX_LOGGED {
+            *logged += 1;
+            self.shorten();
+            tracing::warn!("{self}; it is skipped");
+        }
+    }
+}
+
+impl Effects<'_> {
+    pub(super) fn write_partitioned(
+        &mut self,
+        name: &Str,
+        sink: &TopicFormat,
+        record: &Record,
+        partitioner: &OwnPartitioner,
+    ) {
+        let partitions = match choose(partitioner, &sink.topic, record) {
+            Ok(Some(partitions)) => partitions,
+            Ok(None) => return self.write_to(name, sink, record, None),
+            Err(message) => return self.failures.push(StepFailure::new(name, message)),
+        };
+        *self.dropped += u64::from(partitions.is_empty());
+        let earlier_failures = self.failures.len();
+        for partition in partitions {
+            self.write_to(name, sink, record, Some(partition));
+            if self.failures.len() > earlier_failures {
+                return;
+            }
+        }
+    }
+}
+
+/// Each partition once, in ascending order.
+fn choose(own: &OwnPartitioner, topic: &Str, record: &Record) -> Result<Option<Vec<i32>>, String> {
+    let count = own.partitions;
+    let chosen = (own.choose)(record, count).map_err(|error| error.to_string())?;
+    let Some(mut chosen) = chosen else { return Ok(None) };
+    if let Some(wrong) = chosen.iter().find(|partition| !(0..count).contains(*partition)) {
+        return Err(format!(
+            "the partitioner has chosen partition {wrong}, and the topic `{topic}` has {count}"
+        ));
+    }
+    chosen.sort_unstable();
+    chosen.dedup();
+    Ok(Some(chosen))
+}
 
 impl Task {
     /// Processes one record, and then calls the timers that stream time has reached. Records to send are appended to `out`, failures
@@ -133,17 +252,214 @@ impl Task {
         self.moved |= before != (out.len(), failures.len()) || self.stores.dirty_bytes() > 0;
         Ok(())
     }
-}
 
-fn call_timers(
-    graph: &mut Graph,
-    clock: Clock,
-    now_ms: i64,
-    effects: &mut Effects<'_>,
-) -> Result<(), StoreError> {
-    while let Some((unit, timer)) = effects.timers.take_due(clock, now_ms) {
-        graph
-            .call(unit, effects, |processor, context| processor.on_timer(context, timer, now_ms))?;
+    /// Whether [`Task::next_results`] has to be called before the task takes input or commits.
+    pub(crate) fn has_more_results(&self) -> bool {
+        self.unfinished.is_some() || self.cache.has_released()
     }
-    Ok(())
+
+    /// Whether any of its updates can be merged.
+    pub(crate) fn can_cache(&self) -> bool {
+        self.graph.has_cached_units()
+    }
+
+    /// Whoever turns the cache on has to call [`Task::flush_cache`] before each commit.
+    pub(crate) fn set_cache(&mut self, max_bytes: usize) {
+        self.cache.set_max_bytes(max_bytes);
+    }
+
+    /// Adds the task's share of what its worker has read to the size of its cache.
+    pub(crate) fn count_input(&mut self, bytes: usize) {
+        self.cache.count_input(bytes);
+    }
+
+    /// Makes all updates that the cache holds the task's next results, and returns whether there are any. They may lead to updates of
+    /// further tables, which the cache holds again.
+    pub(crate) fn flush_cache(&mut self) -> bool {
+        self.cache.flush();
+        self.has_more_results()
+    }
+
+    /// Appends the next piece of the results that wait, and returns the record that has caused it; `None` when there is no more.
+    pub(crate) fn next_results(
+        &mut self,
+        out: &mut Vec<Output>,
+        failures: &mut Vec<Failure>,
+    ) -> Result<Option<Input>, StoreError> {
+        if let Some(Unfinished { input, descent }) = self.unfinished.take() {
+            let cause = Cause { input: Some(&input), json: None, descent };
+            self.run(cause, out, failures, Graph::resume)?;
+            return Ok(Some(input));
+        }
+        let Some(mut update) = self.cache.next_released() else { return Ok(None) };
+        let json = update.json();
+        let cause = Cause { input: Some(&update.input), json: json.as_ref(), descent: None };
+        self.run(cause, out, failures, |graph, effects| {
+            graph.run(update.unit, &mut update.change, effects)
+        })?;
+        Ok(Some(update.input))
+    }
+
+    pub(super) fn run(
+        &mut self,
+        cause: Cause<'_>,
+        out: &mut Vec<Output>,
+        failures: &mut Vec<Failure>,
+        work: impl FnOnce(&mut Graph, &mut Effects<'_>) -> Result<(), StoreError>,
+    ) -> Result<(), StoreError> {
+        let origin = origin_of(cause.input);
+        let (emitted_before, mut failed) = (out.len(), Vec::new());
+        let mut effects = Effects {
+            origin: &origin,
+            input: cause.input,
+            cache: &mut self.cache,
+            json: cause.json,
+            stores: &mut self.stores,
+            timers: &mut self.timers,
+            out,
+            descent: cause.descent,
+            failures: &mut failed,
+            dropped: &mut self.counters.dropped,
+            room: Room::new(self.max_result_bytes),
+        };
+        work(&mut self.graph, &mut effects)?;
+        let descent = effects.descent;
+        self.counters.emitted += (out.len() - emitted_before) as u64;
+        let input = || cause.input.map_or_else(Input::none, Input::clone);
+        for failure in failed {
+            self.handle_step_failure(failure, input(), failures);
+        }
+        if self.graph.is_unfinished() {
+            self.unfinished = Some(Unfinished { input: input(), descent });
+        }
+        Ok(())
+    }
+
+    /// The failure whose handler says to stop. Nothing that the task has done since its last commit may be committed then.
+    pub(crate) fn stopped_by(&self) -> Option<&Failure> {
+        self.stopped_by.as_ref()
+    }
+
+    /// `input` is the record that the task was processing.
+    pub(super) fn handle_step_failure(
+        &mut self,
+        StepFailure { step, mut message, stops_app, held }: StepFailure,
+        mut input: Input,
+        dead_letters: &mut Vec<Failure>,
+    ) {
+        if let Some((holder, HeldRecord { key, value, timestamp_ms, headers })) = held {
+            message =
+                format!("an earlier record that `{holder}` has held back until now: {message}");
+            input =
+                Input { key: Some(key), value, timestamp_ms, headers: headers.to_vec(), ..input };
+        }
+        let handler = if stops_app {
+            ErrorHandler::Stop
+        } else if self.graph.is_sink(&step) {
+            self.handlers.production
+        } else {
+            self.handlers.processing
+        };
+        self.handle(handler, Failure { step, message, input }, dead_letters);
+    }
+
+    pub(super) fn handle(
+        &mut self,
+        handler: ErrorHandler,
+        mut failure: Failure,
+        dead_letters: &mut Vec<Failure>,
+    ) {
+        self.counters.failed += 1;
+        match handler {
+            ErrorHandler::DeadLetter => dead_letters.push(failure),
+            ErrorHandler::Skip => failure.skip(&mut self.skips_logged),
+            ErrorHandler::Stop => {
+                failure.shorten();
+                self.stopped_by.get_or_insert(failure);
+            }
+        }
+    }
+
+    /// Gives partitioners the numbers of partitions of their topics. Until then each topic has one.
+    pub(crate) fn set_output_partitions(&mut self, partitions: &BTreeMap<Str, i32>) {
+        for TopicFormat { topic, own_partitioner, .. } in self.graph.sinks_mut() {
+            if let Some((own, count)) = own_partitioner.as_mut().zip(partitions.get(&*topic)) {
+                own.partitions = *count;
+            }
+        }
+    }
+
+    /// Where to read `partition` of `topic` from: `None` when the state says nothing, and the group's offset counts.
+    pub fn position(&self, topic: &Str, partition: i32) -> Option<i64> {
+        let position = self.progress.positions.get(&(topic.clone(), partition))?;
+        (self.topic_ids.get(topic) == Some(&position.topic_id)).then_some(position.next)
+    }
+
+    /// Leader epoch of the record before [`Task::position`], if it is known.
+    pub(crate) fn epoch(&self, topic: &Str, partition: i32) -> i32 {
+        let position = self.progress.positions.get(&(topic.clone(), partition));
+        position.map_or(UNKNOWN, |position| position.epoch)
+    }
+
+    /// What is processed from now on was written under this leader epoch.
+    pub(crate) fn set_leader_epoch(&mut self, epoch: Option<i32>) {
+        self.leader_epoch = epoch.unwrap_or(UNKNOWN);
+    }
+
+    /// Whether the state knows `partition` of an earlier topic called `topic`, which was deleted since: nothing of the
+    /// present one is included.
+    pub(crate) fn was_replaced(&self, topic: &Str, partition: i32) -> bool {
+        self.progress
+            .positions
+            .get(&(topic.clone(), partition))
+            .is_some_and(|position| self.topic_ids.get(topic) != Some(&position.topic_id))
+    }
+
+    /// The next input offsets, of every partition that a record was read of. Offsets of a topic that was deleted since say
+    /// nothing about the one that has its name now, nor does the state about a topic that the task does not read any more.
+    pub fn positions(&self) -> impl Iterator<Item = (&Str, i32, i64)> {
+        let known = self.progress.positions.iter();
+        known
+            .filter(|((topic, _), _)| self.graph.source(topic).is_some())
+            .filter(|((topic, _), position)| self.topic_ids.get(topic) == Some(&position.topic_id))
+            .map(|((topic, partition), position)| (topic, *partition, position.next))
+    }
+
+    /// Takes note of the input position; false when the record was taken before.
+    pub(super) fn advance(&mut self, input: &Input, topic_id: Uuid) -> bool {
+        let position = Position { topic_id, next: input.offset + 1, epoch: self.leader_epoch };
+        match self.progress.positions.get_mut(&(input.topic.clone(), input.partition)) {
+            Some(known)
+                if known.topic_id == topic_id
+                    && known.includes(input.offset, self.leader_epoch) =>
+            {
+                return false;
+            }
+            Some(known) => *known = position,
+            None => {
+                self.progress.positions.insert((input.topic.clone(), input.partition), position);
+            }
+        }
+        self.moved = true;
+        true
+    }
+
+    /// Whether a record of a repartition topic is the first with its origin in that topic.
+    pub(super) fn is_new_descendant(&mut self, input: &Input) -> bool {
+        let header = input.headers.iter().find(|(name, _)| *name == ORIGIN_HEADER);
+        let Some((from, at)) = header.and_then(|(_, value)| value.clone()).and_then(origin::decode)
+        else {
+            return true;
+        };
+        let from = match self.graph.has_several_internal_sources() {
+            true => origin::through(from, &input.topic),
+            false => from,
+        };
+        let seen = self.progress.origins.get(&from);
+        if seen.is_some_and(|seen| seen.includes(&at)) {
+            return false;
+        }
+        self.progress.origins.insert(from, at);
+        true
+    }
 }

@@ -9,7 +9,7 @@ use protocol::{Str, TopicPartition, Uuid};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub use super::claims::FinishError;
+pub use super::commit::FinishError;
 pub use super::committer::Step;
 
 /// The application id of every simulated app.

@@ -1,7 +1,7 @@
 //! A source of a task's graph, which reads inputs as records.
 
 use super::effects::{JsonText, TopicFormat};
-use super::run::origin_of;
+use super::process::origin_of;
 use super::{Input, ORIGIN_HEADER, change};
 use crate::json::LayoutReader;
 use crate::record::{Headers, Record};

@@ -1,10 +1,82 @@
 //! What a join finds out about the nodes above it, and changes there.
+//!
+//! What the nodes below an aggregation in windows know of those windows.
 
-use super::{GraphBuilder, Node, NodeDetails, NodeId, NodeKind, Source, Topic, Topology};
-use crate::Format;
+use std::collections::BTreeSet;
+
+use protocol::Str;
+
+use super::{GraphBuilder, Node, NodeDetails, NodeId, NodeKind, Sink, Source, Topic, Topology};
 use crate::processor::pass_on;
 use crate::record::Record;
-use std::collections::BTreeSet;
+use crate::{Datum, Format};
+
+fn parents(nodes: &[Node], child: NodeId) -> impl Iterator<Item = NodeId> {
+    let earlier = nodes.iter().take(child.0).enumerate();
+    earlier.filter(move |(_, node)| node.children.contains(&child)).map(|(i, _)| NodeId(i))
+}
+
+fn partition_key(nodes: &[Node], details: &[NodeDetails], node: NodeId, own: Format) -> Format {
+    let above = std::iter::successors(Some(node), |child| parents(nodes, *child).next());
+    let above: Vec<_> = above.filter_map(|node| details.get(node.0)).collect();
+    let stated = above.iter().find_map(|details| details.partition_key.as_ref());
+    let read = stated.or_else(|| above.last().map(|source| &source.key));
+    read.filter(|read| read.type_of() == own.type_of()).map_or(own, Format::widened)
+}
+
+/// A record that is sent again after a crash is recognised only in the partition that it went to before, so the producer must not choose.
+pub(crate) fn partition_without_key(record: &Record) -> Option<i32> {
+    record.key.is_null().then_some(0)
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Windowing {
+    /// `None` where windows differ in size, as sessions do.
+    pub size_ms: Option<i64>,
+    /// How long after its end a window closes.
+    pub closes_after_ms: i64,
+}
+
+impl Windowing {
+    /// Of a node with these parents: none unless all have windows.
+    pub(super) fn below(mut parents: impl Iterator<Item = Option<Windowing>>) -> Option<Windowing> {
+        let first = parents.next()??;
+        parents.try_fold(first, |all, parent| {
+            let Windowing { size_ms, closes_after_ms } = parent?;
+            let size_ms = size_ms.filter(|_| size_ms == all.size_ms);
+            Some(Windowing { size_ms, closes_after_ms: closes_after_ms.max(all.closes_after_ms) })
+        })
+    }
+
+    /// Kafka's format of keys in these windows.
+    pub(crate) fn format(self, key: Format) -> Format {
+        match self.size_ms {
+            Some(size_ms) => Format::time_windowed(key, size_ms),
+            None => Format::session_windowed(key),
+        }
+    }
+}
+
+impl Topology {
+    /// [`GraphBuilder::partition_key`] of the rows of the store with this index, whose keys have the format `own`.
+    pub(crate) fn store_partition_key(&self, store: usize, own: Format) -> Format {
+        match self.nodes.iter().position(|node| node.stores.contains(&store)) {
+            Some(user) => partition_key(&self.nodes, &self.details, NodeId(user), own),
+            None => own,
+        }
+    }
+
+    /// The output topics that have windowed keys, each with the length of the window at the end of a key.
+    pub(crate) fn windowed_outputs(&self) -> impl Iterator<Item = (&Str, usize)> {
+        let nodes = self.subtopologies.iter().flat_map(|part| &part.nodes);
+        nodes.filter_map(|id| match (&self.node(*id).kind, self.details(*id).key.window_bytes()) {
+            (NodeKind::Sink(Sink { topic: Topic::External(topic), .. }), bytes @ 1..) => {
+                Some((topic, bytes))
+            }
+            _ => None,
+        })
+    }
+}
 
 impl GraphBuilder {
     /// The nodes whose records reach `node`, also through repartition topics, `node` included.
@@ -51,32 +123,12 @@ impl GraphBuilder {
             details.partition_key = Some(key);
         }
     }
-}
 
-impl Topology {
-    /// [`GraphBuilder::partition_key`] of the rows of the store with this index, whose keys have the format `own`.
-    pub(crate) fn store_partition_key(&self, store: usize, own: Format) -> Format {
-        match self.nodes.iter().position(|node| node.stores.contains(&store)) {
-            Some(user) => partition_key(&self.nodes, &self.details, NodeId(user), own),
-            None => own,
+    /// The format of the keys that `node` forwards, which for windowed ones depends on their windows.
+    pub(crate) fn key_format<K: Datum>(&self, node: NodeId) -> Format {
+        match (self.windowing(node), K::format_within_window()) {
+            (Some(windowing), Some(key)) => windowing.format(key),
+            _ => K::format(),
         }
     }
-}
-
-fn parents(nodes: &[Node], child: NodeId) -> impl Iterator<Item = NodeId> {
-    let earlier = nodes.iter().take(child.0).enumerate();
-    earlier.filter(move |(_, node)| node.children.contains(&child)).map(|(i, _)| NodeId(i))
-}
-
-fn partition_key(nodes: &[Node], details: &[NodeDetails], node: NodeId, own: Format) -> Format {
-    let above = std::iter::successors(Some(node), |child| parents(nodes, *child).next());
-    let above: Vec<_> = above.filter_map(|node| details.get(node.0)).collect();
-    let stated = above.iter().find_map(|details| details.partition_key.as_ref());
-    let read = stated.or_else(|| above.last().map(|source| &source.key));
-    read.filter(|read| read.type_of() == own.type_of()).map_or(own, Format::widened)
-}
-
-/// A record that is sent again after a crash is recognised only in the partition that it went to before, so the producer must not choose.
-pub(crate) fn partition_without_key(record: &Record) -> Option<i32> {
-    record.key.is_null().then_some(0)
 }

@@ -1,14 +1,20 @@
 //! How a topology is run: its processing guarantee, how long its tasks wait for input, and its error handlers.
+//!
+//! Which engine keeps a task's state.
+//!
+//! How an app's workers share its tasks.
 
-use super::{GroupProtocol, NodeKind, Subtopology, Topic, Topology};
 use std::fmt;
+use std::sync::Arc;
+
+use super::{NodeKind, Subtopology, Topic, Topology};
+use crate::StateEngine;
 
 /// Kafka's defaults of `commit.interval.ms`. Readers see the results of a transaction only when it is committed.
 const COMMIT_INTERVAL_MS: u64 = 30_000;
 pub(crate) const TRANSACTIONAL_COMMIT_INTERVAL_MS: u64 = 100;
 /// Queries, too, see only what is committed.
 const QUERIED_COMMIT_INTERVAL_MS: u64 = 1_000;
-
 const DEFAULT_MAX_TIMESTAMP_AHEAD_MS: i64 = 24 * 60 * 60 * 1000;
 const DEFAULT_MAX_RESULT_BYTES: usize = 512 * 1024 * 1024;
 
@@ -83,6 +89,25 @@ pub(crate) struct Settings {
     pub error_handlers: ErrorHandlers,
     pub group_protocol: GroupProtocol,
     pub standby_replicas: Option<u16>,
+}
+
+/// Several inputs may be read in another order after a crash. A task without a store forgets which records of a repartition topic it
+/// has seen, and would pass a repeated one on to the next as new.
+fn needs_transactions(part: &Subtopology) -> bool {
+    let any_internal = |topics: &[Topic]| topics.iter().any(|t| matches!(t, Topic::Repartition(_)));
+    part.sources.len() > 1
+        || (part.stores.is_empty() && any_internal(&part.sources) && any_internal(&part.sinks))
+}
+
+/// Kafka's `group.protocol`. To change it, stop all workers first; state and offsets stay.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum GroupProtocol {
+    /// A consumer group with the range assignor, which every broker serves. A rebalance stops all tasks.
+    #[default]
+    Classic,
+    /// A streams group (KIP-1071). A rebalance stops only the tasks that move, and tasks can have standby replicas.
+    Streams,
 }
 
 impl Topology {
@@ -186,12 +211,47 @@ impl Topology {
     pub fn error_handlers(&self) -> ErrorHandlers {
         self.settings.error_handlers
     }
-}
 
-/// Several inputs may be read in another order after a crash. A task without a store forgets which records of a repartition topic it
-/// has seen, and would pass a repeated one on to the next as new.
-fn needs_transactions(part: &Subtopology) -> bool {
-    let any_internal = |topics: &[Topic]| topics.iter().any(|t| matches!(t, Topic::Repartition(_)));
-    part.sources.len() > 1
-        || (part.stores.is_empty() && any_internal(&part.sources) && any_internal(&part.sinks))
+    /// Has workers keep their tasks' state in `engine`, such as [`crate::MemoryStores`], in place of the state directory. Each worker needs an
+    /// engine of its own. What that loses is restored from the changelogs, so the guarantees stay the same.
+    ///
+    /// Global tables, and tasks with a queryable store, stay in the state directory: other threads read its snapshots.
+    #[must_use]
+    pub fn with_state_engine(mut self, engine: impl StateEngine + 'static) -> Topology {
+        self.engine = Some(Arc::new(engine));
+        self
+    }
+
+    /// `None` for the worker's own.
+    pub(crate) fn engine_of(&self, subtopology: usize) -> Option<&dyn StateEngine> {
+        let is_queried =
+            self.queryable.values().any(|store| store.subtopology == Some(subtopology));
+        self.engine.as_deref().filter(|_| !is_queried)
+    }
+
+    #[must_use]
+    pub fn with_group_protocol(mut self, protocol: GroupProtocol) -> Topology {
+        self.settings.group_protocol = protocol;
+        self
+    }
+
+    /// The protocol in use: with standby replicas it is [`GroupProtocol::Streams`], whichever was chosen.
+    pub fn group_protocol(&self) -> GroupProtocol {
+        match self.settings.standby_replicas {
+            Some(1..) => GroupProtocol::Streams,
+            _ => self.settings.group_protocol,
+        }
+    }
+
+    /// How many other workers keep a copy of each task's state (`num.standby.replicas`). Workers set the group's
+    /// `streams.num.standby.replicas` to it; without this call they leave that as it is.
+    #[must_use]
+    pub fn with_standby_replicas(mut self, replicas: u16) -> Topology {
+        self.settings.standby_replicas = Some(replicas);
+        self
+    }
+
+    pub fn standby_replicas(&self) -> Option<u16> {
+        self.settings.standby_replicas
+    }
 }

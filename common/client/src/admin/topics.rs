@@ -1,17 +1,29 @@
 //! Creating, describing and growing topics.
+//!
+//! Deleting topics, once each: whoever creates a topic again under the name of a deleted one keeps it.
+//!
+//! How large partitions are.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
 use protocol::messages::create_partitions_request::CreatePartitionsTopic;
 use protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use protocol::messages::delete_topics_request::DeleteTopicState;
+use protocol::messages::delete_topics_response::DeletableTopicResult;
 use protocol::messages::metadata_request::MetadataRequestTopic;
 use protocol::messages::metadata_response::MetadataResponseTopic;
-use protocol::messages::{CreatePartitionsRequest, CreateTopicsRequest, MetadataRequest};
-use protocol::{ErrorCode, Uuid};
+use protocol::messages::{
+    CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest, DescribeLogDirsRequest,
+    MetadataRequest,
+};
+use protocol::{ApiKey, ErrorCode, Str, Uuid};
 
 use super::Admin;
-use crate::cluster::Retry;
-use crate::{ApiError, ClientError};
+use crate::cluster::{Lane, Retry};
+use crate::{ApiError, ClientError, TopicPartition};
+
+/// From this version on topics are deleted by name or id.
+const FIRST_DELETE_BY_STATE: i16 = 6;
 
 /// A topic to be created.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -90,6 +102,47 @@ pub struct TopicListing {
 
 /// What became of each topic of a request.
 pub(super) type PerTopic = Vec<(String, Result<(), ApiError>)>;
+
+fn describe(topic: MetadataResponseTopic) -> TopicDescription {
+    let mut partitions: Vec<PartitionInfo> = topic
+        .partitions
+        .into_iter()
+        .map(|p| PartitionInfo {
+            id: p.partition_index,
+            leader: p.leader_id,
+            leader_epoch: p.leader_epoch,
+            replicas: p.replica_nodes,
+            isr: p.isr_nodes,
+            offline: p.offline_replicas,
+        })
+        .collect();
+    partitions.sort_by_key(|p| p.id);
+    TopicDescription {
+        name: topic.name.map(|n| n.to_string()).unwrap_or_default(),
+        topic_id: topic.topic_id,
+        is_internal: topic.is_internal,
+        partitions,
+        error: ApiError::check(topic.error_code).err(),
+    }
+}
+
+/// What became of a topic. One that is not there any more under its id was deleted by an earlier try.
+fn outcome(
+    result: &DeletableTopicResult,
+    names: &[String],
+    ids: &[Uuid],
+) -> (String, Result<(), ApiError>) {
+    let by_id = || {
+        let at = ids.iter().position(|id| !id.is_zero() && *id == result.topic_id)?;
+        names.get(at).cloned()
+    };
+    let name = result.name.as_ref().map(ToString::to_string).or_else(by_id).unwrap_or_default();
+    let outcome = match ErrorCode(result.error_code) {
+        ErrorCode::UNKNOWN_TOPIC_ID => Ok(()),
+        _ => ApiError::check_with(result.error_code, result.error_message.as_ref()),
+    };
+    (name, outcome)
+}
 
 impl Admin {
     pub(super) fn timeout_ms(&self) -> i32 {
@@ -225,27 +278,66 @@ impl Admin {
         };
         Ok(self.call(&request).await?.topics)
     }
-}
 
-fn describe(topic: MetadataResponseTopic) -> TopicDescription {
-    let mut partitions: Vec<PartitionInfo> = topic
-        .partitions
-        .into_iter()
-        .map(|p| PartitionInfo {
-            id: p.partition_index,
-            leader: p.leader_id,
-            leader_epoch: p.leader_epoch,
-            replicas: p.replica_nodes,
-            isr: p.isr_nodes,
-            offline: p.offline_replicas,
-        })
-        .collect();
-    partitions.sort_by_key(|p| p.id);
-    TopicDescription {
-        name: topic.name.map(|n| n.to_string()).unwrap_or_default(),
-        topic_id: topic.topic_id,
-        is_internal: topic.is_internal,
-        partitions,
-        error: ApiError::check(topic.error_code).err(),
+    /// Deletes topics by name.
+    pub async fn delete_topics(&self, names: &[String]) -> Result<PerTopic, ClientError> {
+        let described = self.describe_topics(names).await?;
+        let ids: Vec<Uuid> = described.into_iter().map(|topic| topic.topic_id).collect();
+        // The first request takes the names: a broker that lags behind may know the id of an earlier topic.
+        let mut known = vec![Uuid::ZERO; names.len()];
+        let mut retry = Retry::new(&self.client);
+        loop {
+            let error = match self.delete_topics_once(names, &known).await {
+                Ok(results) => return Ok(results),
+                Err(e) => e,
+            };
+            retry.again(error).await?;
+            // The topics may be deleted already, and others may have their names.
+            known.clone_from(&ids);
+        }
+    }
+
+    /// One try: by the ids that are not zero, else by name.
+    async fn delete_topics_once(
+        &self,
+        names: &[String],
+        ids: &[Uuid],
+    ) -> Result<PerTopic, ClientError> {
+        let connection = self.client.any_connection().await?;
+        let by_state =
+            connection.version(ApiKey::DeleteTopics).is_some_and(|v| v >= FIRST_DELETE_BY_STATE);
+        let mut request =
+            DeleteTopicsRequest { timeout_ms: self.timeout_ms(), ..Default::default() };
+        if by_state {
+            let state = |(name, id): (&String, &Uuid)| DeleteTopicState {
+                name: id.is_zero().then(|| name.into()),
+                topic_id: *id,
+            };
+            request.topics = names.iter().zip(ids).map(state).collect();
+        } else {
+            request.topic_names = names.iter().map(Str::from).collect();
+        }
+        let response = connection.call(&request).await?;
+        Ok(response.responses.iter().map(|result| outcome(result, names, ids)).collect())
+    }
+
+    /// Bytes of every partition, as the largest of its replicas has them (DescribeLogDirs). Each broker knows its own, so
+    /// each is asked.
+    pub async fn partition_sizes(&self) -> Result<HashMap<TopicPartition, u64>, ClientError> {
+        let mut sizes = HashMap::new();
+        for broker in self.describe_cluster().await?.brokers {
+            let request = DescribeLogDirsRequest { topics: None };
+            let answer = self.client.call_node(broker.id, Lane::SHARED, &request, i16::MAX).await?;
+            for topic in answer.results.into_iter().flat_map(|folder| folder.topics) {
+                let name = Str::copy(&topic.name);
+                for partition in topic.partitions {
+                    let key = TopicPartition::new(name.clone(), partition.partition_index);
+                    let bytes = u64::try_from(partition.partition_size).unwrap_or(0);
+                    let size = sizes.entry(key).or_default();
+                    *size = bytes.max(*size);
+                }
+            }
+        }
+        Ok(sizes)
     }
 }

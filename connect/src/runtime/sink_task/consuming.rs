@@ -1,18 +1,41 @@
 //! The loop of a sink task.
+//!
+//! Converts and transforms what was consumed, and puts it into the task.
+//!
+//! Flushes a sink task and commits its offsets.
 
 use std::time::Duration;
 
-use client::{ConsumeError, ConsumerRecord};
+use client::{ConsumeError, ConsumerRecord, OffsetSpec};
 use tokio::time::Instant;
 
 use super::SinkLoop;
-use super::state::SinkState;
-use crate::api::{ConnectError, SinkOffsets};
+use super::state::{SinkState, same_partition};
+use crate::api::{ConnectError, SinkOffsets, SinkRecord};
+use crate::providers::Hidden;
 use crate::runtime::failure::{BACK_OFF, wait};
 use crate::runtime::stall::Step;
 
 /// Longest wait for records before the task looks whether a commit or a new subscription is due.
 const POLL: Duration = Duration::from_secs(1);
+/// A partition without a leader must not hold up the commit of the others.
+const END_OFFSETS_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Whether an error of the consumer stays however often it is tried again.
+fn is_final(error: &ConsumeError) -> bool {
+    match error {
+        ConsumeError::Corrupt { .. }
+        | ConsumeError::NoPosition { .. }
+        | ConsumeError::Closed
+        | ConsumeError::NoGroup => true,
+        ConsumeError::Refused { error, .. } => !error.code.is_retriable(),
+        ConsumeError::Client(error) => !error.is_retriable(),
+        ConsumeError::Group(client::GroupError::Client { error, .. }) => {
+            error.is_authentication() && !error.is_retriable()
+        }
+        ConsumeError::NotAssigned(_) | ConsumeError::Group(_) => false,
+    }
+}
 
 impl SinkLoop {
     /// Subscribes anew when other topics match the pattern.
@@ -115,20 +138,147 @@ impl SinkLoop {
             }
         }
     }
-}
 
-/// Whether an error of the consumer stays however often it is tried again.
-fn is_final(error: &ConsumeError) -> bool {
-    match error {
-        ConsumeError::Corrupt { .. }
-        | ConsumeError::NoPosition { .. }
-        | ConsumeError::Closed
-        | ConsumeError::NoGroup => true,
-        ConsumeError::Refused { error, .. } => !error.code.is_retriable(),
-        ConsumeError::Client(error) => !error.is_retriable(),
-        ConsumeError::Group(client::GroupError::Client { error, .. }) => {
-            error.is_authentication() && !error.is_retriable()
+    pub(super) async fn deliver(
+        &mut self,
+        at: &mut SinkState,
+        mut records: Vec<ConsumerRecord>,
+    ) -> Result<(), ConnectError> {
+        let moved = self.follow_topics(at, &records).await?;
+        if !moved.is_empty() {
+            records.retain(|record| !moved.contains(&record.topic_partition()));
+            if records.is_empty() {
+                return Ok(());
+            }
         }
-        ConsumeError::NotAssigned(_) | ConsumeError::Group(_) => false,
+        at.supervision.progress.begin(Step::Put);
+        let mut converted = Vec::with_capacity(records.len());
+        let mut next = SinkOffsets::new();
+        for last in records.chunk_by(same_partition).filter_map(<[_]>::last) {
+            next.insert(last.topic_partition(), last.offset + 1);
+        }
+        let mut last_topic = None;
+        for record in records {
+            let partition = record.topic_partition();
+            if last_topic.as_ref() != Some(&record.topic) {
+                if !at.topics.contains(&record.topic) {
+                    self.reporter.topic_used_now(&record.topic).await;
+                    at.topics.insert(record.topic.clone());
+                }
+                last_topic = Some(record.topic.clone());
+            }
+            match self.conversion.convert(partition, record).await? {
+                // A record is large, and each future moves it.
+                Some(record) if at.chain.is_empty() => converted.push(record),
+                Some(record) => {
+                    converted.extend(at.chain.apply_to_sink(&self.errors, record).await?);
+                }
+                None => {}
+            }
+        }
+        self.put(at, converted, next).await
+    }
+
+    /// When the task wants a `put` without records.
+    pub(super) fn wakes_at(&self) -> Option<Instant> {
+        self.task.wakes_at().map(Instant::from_std)
+    }
+
+    /// What the status says of a task that runs and writes nothing.
+    pub(super) fn note(&self, at: &SinkState) -> Option<String> {
+        if at.again.is_some() {
+            return Some(format!("{}; trying again", at.refusal));
+        }
+        at.open.is_empty().then(|| match self.topics.as_slice() {
+            [] => "waits for a topic that matches topics.regex".to_owned(),
+            topics => format!("waits for partitions of {}", topics.join(", ")),
+        })
+    }
+
+    pub(super) async fn put(
+        &mut self,
+        at: &mut SinkState,
+        records: Vec<SinkRecord>,
+        next: SinkOffsets,
+    ) -> Result<(), ConnectError> {
+        at.supervision.check_ownership().await;
+        at.supervision.progress.begin(Step::Put);
+        // Without records and offsets, the task has asked to be woken.
+        let is_called = !records.is_empty() || next.is_empty();
+        let result = if is_called { self.task.put(&records).await } else { Ok(()) };
+        at.is_commit_wanted |= is_called && self.task.wants_commit();
+        match result {
+            Ok(()) => {
+                at.supervision.progress.advance();
+                at.put.extend(next);
+                Ok(())
+            }
+            Err(error) if error.is_retriable() => {
+                let error = Hidden::of_task().in_error(error);
+                tracing::warn!(task = %self.errors.id, %error, "records were not taken; putting them again");
+                (at.again, at.refusal) = (Some((records, next)), error.to_string());
+                Ok(())
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Lets the task flush. Returns the offsets that may be committed.
+    pub(super) async fn flush(&mut self, at: &mut SinkState) -> Result<SinkOffsets, ConnectError> {
+        at.supervision.progress.begin(Step::Flush);
+        self.write_dead_letters().await?;
+        self.give_end_offsets().await;
+        at.supervision.check_ownership().await;
+        let ready = self.task.pre_commit(&at.put).await?;
+        // Of records that the task could not flush.
+        self.write_dead_letters().await?;
+        Ok(ready)
+    }
+
+    /// The task asks again for those that it does not get.
+    async fn give_end_offsets(&mut self) {
+        let wanted = self.task.wants_end_offsets().into_iter();
+        let wanted: Vec<_> = wanted.map(|partition| (partition, OffsetSpec::Latest)).collect();
+        if wanted.is_empty() {
+            return;
+        }
+        let admin = self.client.admin();
+        let listed = tokio::time::timeout(END_OFFSETS_TIMEOUT, admin.list_offsets(&wanted)).await;
+        let ends = listed.into_iter().flatten();
+        let ends = ends.filter_map(|(partition, end)| Some((partition, end.ok()?.offset)));
+        self.task.end_offsets(&ends.filter(|(_, end)| *end >= 0).collect());
+    }
+
+    /// Waits until all dead letters are written. A task may itself remember the offsets that it is given, and begin behind them
+    /// when it starts again: so this comes before it flushes and before it gives up partitions.
+    pub(super) async fn write_dead_letters(&mut self) -> Result<(), ConnectError> {
+        match &self.errors.dead_letters {
+            Some(letters) => letters.flush().await,
+            None => Ok(()),
+        }
+    }
+
+    /// Flushes, and commits what is new since the last commit.
+    pub(super) async fn commit(&mut self, at: &mut SinkState) -> Result<(), ConnectError> {
+        if at.uncommitted(&at.put).is_empty() {
+            return Ok(());
+        }
+        let ready = self.flush(at).await?;
+        let offsets = at.uncommitted(&ready);
+        at.supervision.check_ownership().await;
+        at.supervision.progress.begin(Step::Commit);
+        // A task that lets only closed files be committed often has nothing new.
+        let result = if offsets.is_empty() { Ok(()) } else { at.consumer.commit(&offsets).await };
+        match result {
+            Ok(()) => {
+                self.task.committed(&ready);
+                at.committed.extend(ready);
+            }
+            // The next commit makes up for it; after a rebalance the new owner begins at the last one.
+            Err(error) => {
+                tracing::warn!(task = %self.errors.id, %error, "the offsets were not committed");
+            }
+        }
+        Ok(())
     }
 }

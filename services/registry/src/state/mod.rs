@@ -1,18 +1,15 @@
 //! What the registry knows, as a state machine without I/O.
 //!
-//! Records of the topic go in ([`State::apply`]), and nothing else changes it. A request is answered from it (`query`, `lookup`), or
-//! becomes a [`Decision`]: records to append, and the answer to give when they are read back (`register`, `delete`, `settings`).
+//! Only records of the topic change the state ([`State::apply`]). `query` serves reads. `write`
+//! returns a [`Decision`]: records to append, and the response to send once they are read back.
 
 mod apply;
 mod definition;
-mod delete;
-mod lookup;
 mod query;
 mod record;
-mod register;
-mod settings;
 #[cfg(test)]
 mod tests;
+mod write;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, OnceLock};
@@ -21,11 +18,10 @@ use bytes::Bytes;
 
 use crate::format::Level;
 pub(crate) use definition::Definition;
-pub(crate) use lookup::Candidate;
-pub(crate) use query::{Selector, Shown};
+pub(crate) use query::{Candidate, Selector, Shown};
 use record::Key;
 pub(crate) use record::{Record, Version};
-pub(crate) use settings::{Config, Mode};
+pub(crate) use write::{Config, Mode};
 
 /// Subjects that begin so belong to a context, which has ids of its own.
 pub(crate) const CONTEXT_PREFIX: &str = ":.";

@@ -1,9 +1,14 @@
 //! Subjects, versions and ids by their names.
+//!
+//! Versions by what their schemas say, and whether a schema may follow them.
 
 use std::str::FromStr;
 
-use super::{Definition, State, Version};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::{Definition, Entry, State, Version};
 use crate::error::Refusal;
+use crate::format::{Level, Parsed};
 
 /// Which versions a question is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,6 +42,25 @@ impl FromStr for Selector {
             _ => Err(Refusal::InvalidVersion(text.to_owned())),
         }
     }
+}
+
+/// A schema that a client has sent for a subject.
+#[derive(Clone, Debug)]
+pub(crate) struct Candidate {
+    pub(crate) subject: String,
+    pub(crate) definition: Definition,
+    pub(crate) normalize: bool,
+    /// What an import asks for.
+    pub(crate) id: Option<i32>,
+    pub(crate) version: Option<i32>,
+}
+
+/// A candidate in the form in which it would be stored.
+#[derive(Debug)]
+pub(super) struct Prepared {
+    pub(super) definition: Definition,
+    pub(super) parsed: Parsed,
+    normalize: bool,
 }
 
 impl State {
@@ -120,5 +144,87 @@ impl State {
 
     pub(crate) fn count_ids(&self) -> usize {
         self.uses.len()
+    }
+
+    pub(super) fn prepare(&self, candidate: &Candidate) -> Result<Prepared, Refusal> {
+        let mut given = candidate.definition.clone();
+        for reference in given.references.iter_mut().filter(|reference| reference.version == -1) {
+            let latest = self.versions(&reference.subject, Shown::Live).next_back();
+            reference.version = latest.map_or(-1, |latest| latest.version);
+        }
+        let normalize = candidate.normalize || self.normalizes(&candidate.subject);
+        let parsed = self.parse(&given)?;
+        Ok(Prepared { definition: given.in_form(&parsed, normalize), parsed, normalize })
+    }
+
+    /// The versions of a subject that have this schema, newest first.
+    pub(super) fn matches<'a>(
+        &'a self,
+        subject: &str,
+        wanted: &Prepared,
+    ) -> impl Iterator<Item = &'a Version> {
+        let hash = xxh3_64(wanted.parsed.normalized.as_bytes());
+        let entries = self.subjects.get(subject).into_iter().flat_map(|all| all.values().rev());
+        entries.filter(move |entry| self.is_same(entry, wanted, hash)).map(|entry| &entry.version)
+    }
+
+    /// Another registry may have stored the same schema as another text, so texts that differ are parsed.
+    fn is_same(&self, entry: &Entry, wanted: &Prepared, hash: u64) -> bool {
+        let stored = &*entry.version.definition;
+        let equals = |other: &Definition| {
+            let Definition { schema_type, references, schema, .. } = &wanted.definition;
+            (&other.schema_type, &other.references, &other.schema)
+                == (schema_type, references, schema)
+        };
+        let own_hash = || self.parse(stored).ok().map(|own| xxh3_64(own.normalized.as_bytes()));
+        equals(stored)
+            || (*entry.normalized.get_or_init(own_hash) == Some(hash)
+                && self
+                    .parse(stored)
+                    .is_ok_and(|own| equals(&stored.in_form(&own, wanted.normalize))))
+    }
+
+    pub(crate) fn lookup(&self, candidate: &Candidate, shown: Shown) -> Result<&Version, Refusal> {
+        self.require(&candidate.subject, shown)?;
+        let prepared = self.prepare(candidate)?;
+        let found = self.matches(&candidate.subject, &prepared).find(|version| shown.has(version));
+        found.ok_or(Refusal::NoSchema)
+    }
+
+    /// Why a schema may not follow one version, or those that the subject's level names; empty when it may.
+    pub(crate) fn test(
+        &self,
+        candidate: &Candidate,
+        against: Option<Selector>,
+    ) -> Result<Vec<String>, Refusal> {
+        let subject = &candidate.subject;
+        let parsed = self.prepare(candidate)?.parsed;
+        if let Some(flaw) = parsed.flaw() {
+            return Err(Refusal::InvalidSchema(flaw.to_string()));
+        }
+        match against {
+            None | Some(Selector::Latest) if !self.has(subject, Shown::Live) => Ok(Vec::new()),
+            None => Ok(self.objections(subject, &parsed)),
+            Some(selector) => {
+                let old = self.version(subject, selector, Shown::Live)?;
+                Ok(self.objections_of(old, self.level(subject), &parsed))
+            }
+        }
+    }
+
+    /// What the newest version that objects to a schema says.
+    pub(super) fn objections(&self, subject: &str, new: &Parsed) -> Vec<String> {
+        let level = self.level(subject);
+        let earlier = self.versions(subject, Shown::Live).rev().take(level.reach());
+        let mut objections = earlier.map(|old| self.objections_of(old, level, new));
+        objections.find(|objections| !objections.is_empty()).unwrap_or_default()
+    }
+
+    fn objections_of(&self, old: &Version, level: Level, new: &Parsed) -> Vec<String> {
+        match self.parse(&old.definition) {
+            Ok(parsed) => level.objections(new, &parsed, old.version),
+            Err(_) if level == Level::None => Vec::new(),
+            Err(error) => vec![format!("version {} cannot be compared: {error}", old.version)],
+        }
     }
 }

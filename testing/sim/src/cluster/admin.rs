@@ -1,13 +1,43 @@
 //! [`Admin`]: creates topics, writes numbers into the metadata, puts voters with new disks in again.
+//!
+//! What administrators change while the cluster runs: where partitions are, who leads them, which brokers there are.
+//!
+//! `min.insync.replicas`, which people change while the cluster runs.
+//!
+//! An administrator who deletes a topic and makes it anew, under the same name, while it is written and read.
+//!
+//! Who shall vote in the metadata quorum, and the administrator who brings that about, one voter after another.
+//!
+//! Configs of groups with the new protocol, which people change while these work.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
 
+use groups::streams::{StreamsConfigs, StreamsSettings};
+use groups::{ConsumerConfigs, ConsumerSettings, GroupConfigs, Migration};
+use protocol::Uuid;
+use quorum::MetadataImage;
+use quorum::controller::{MorePartitions, Reassignment};
+use quorum::image::{PartitionImage, TopicImage};
+use quorum::node::{ChangeDone, Input, VoterChange};
+use quorum::raft::Voter;
+use quorum::record::ConfigResource;
 use transactions::TRANSACTIONS_TOPIC;
 
+use super::coordinator::group_name;
 use super::event::Event;
 use super::message::{Call, Message};
+use super::plan::VOTERS;
 use super::world::World;
 use super::{APP_PARTITIONS, CHURN_PARTITIONS, CHURN_TOPIC, DATA_TOPIC, OFFSETS_TOPIC};
+
+pub(super) const MIN_ISR_KEY: &str = "min.insync.replicas";
+/// Brokers are started anew one after another, this far apart.
+const ROLL_MS: u64 = 900;
+/// The shortest session that a group is given.
+pub(super) const SHORTEST_SESSION_MS: u64 = 900;
+const SESSION: &str = "consumer.session.timeout.ms";
+const INTERVAL: &str = "consumer.assignment.interval.ms";
 
 /// Somebody who administers.
 #[derive(Debug, Default)]
@@ -28,6 +58,51 @@ impl Admin {
     pub(super) fn healed(&mut self) {
         self.after_healing = self.next_note + 1;
     }
+}
+
+/// What a broker takes for a topic's minimum: the topic's own, else the cluster's, else what it was started with.
+pub(super) fn min_isr_of(image: &MetadataImage, topic: &TopicImage, started_with: usize) -> usize {
+    let cluster = || image.configs(&ConfigResource::Broker(None))?.get(MIN_ISR_KEY);
+    let set = topic.configs.get(MIN_ISR_KEY).or_else(cluster);
+    set.and_then(|value| value.parse().ok()).unwrap_or(started_with).max(1)
+}
+
+/// The configs of all groups, and what single ones have instead, as `broker::group::settings` has it.
+pub(super) fn configs(image: &MetadataImage, migration: Migration) -> Arc<ConsumerConfigs> {
+    let all = ConsumerSettings {
+        session_timeout_ms: 1_200,
+        session_timeouts_ms: 100..=60_000,
+        heartbeat_interval_ms: 250,
+        heartbeat_intervals_ms: 100..=1_000,
+        assignment_interval_ms: 100,
+        migration,
+        ..ConsumerSettings::default()
+    };
+    let own = |group| {
+        let name = group_name(group);
+        let set = image.configs(&ConfigResource::Group(name.to_string()))?;
+        let ms = |key: &str| set.get(key)?.parse().ok();
+        let own = GroupConfigs {
+            session_timeout_ms: ms(SESSION),
+            assignment_interval_ms: ms(INTERVAL),
+            ..GroupConfigs::default()
+        };
+        Some((name, own))
+    };
+    let groups: HashMap<_, _> = (0..2).filter_map(own).collect();
+    Arc::new(ConsumerConfigs { all, groups })
+}
+
+/// The configs of all streams groups.
+pub(super) fn streams_configs() -> Arc<StreamsConfigs> {
+    let all = StreamsSettings {
+        session_timeout_ms: 1_200,
+        heartbeat_interval_ms: 250,
+        assignment_interval_ms: 100,
+        initial_rebalance_delay_ms: 100,
+        ..StreamsSettings::default()
+    };
+    Arc::new(StreamsConfigs { all, groups: HashMap::new() })
 }
 
 impl World {
@@ -137,5 +212,352 @@ impl World {
         if newest.is_some_and(|image| self.brokers().iter().all(|id| image.broker(*id).is_some())) {
             self.ask(Call::CreateTopics { topics, min_isr, any_leader });
         }
+    }
+
+    /// Others are given what these lead.
+    pub(super) fn drain(&mut self, brokers: Vec<i32>) {
+        if !self.healed {
+            self.ask(Call::Drain(brokers));
+        }
+    }
+
+    /// All machines but this one, as brokers.
+    pub(super) fn all_but(&self, machine: usize) -> Vec<i32> {
+        (0..self.machines.len() as i32).filter(|id| *id != machine as i32).collect()
+    }
+
+    /// All brokers that are not gone for good.
+    pub(super) fn brokers(&self) -> Vec<i32> {
+        (0..self.plan.machines).filter(|id| !self.is_gone(*id)).map(|id| id as i32).collect()
+    }
+
+    /// Others are given what a machine had that is gone for good, one partition after another.
+    pub(super) fn evacuate(&mut self) {
+        let Some(gone) = self.absent.filter(|machine| self.is_gone(*machine)) else { return };
+        let Some(image) = self.checker.metadata.newest() else { return };
+        let has_some = image.topics().iter().find_map(|topic| {
+            let stays = |of: &PartitionImage| of.target_replicas().contains(&(gone as i32));
+            let (partition, of) = topic.iter().find(|(_, of)| stays(of))?;
+            Some((topic.name.to_string(), partition, of.target_replicas()))
+        });
+        let Some((topic, partition, mut replicas)) = has_some else { return };
+        replicas.retain(|id| *id != gone as i32);
+        let others = self.brokers().into_iter().filter(|id| !replicas.contains(id));
+        let other = others.min();
+        replicas.extend(other);
+        let replicas = Some(replicas);
+        self.ask(Call::Reassign(Reassignment { topic, partition, replicas }));
+    }
+
+    fn any_partition(&mut self) -> (String, i32) {
+        match self.random.i32(0..=self.plan.lanes()) {
+            0 => (OFFSETS_TOPIC.to_owned(), 0),
+            lane => {
+                let (topic, index) = self.plan.lane(lane - 1);
+                (topic.to_owned(), index)
+            }
+        }
+    }
+
+    /// A partition shall be elsewhere, or not after all.
+    pub(super) fn reassign(&mut self) {
+        let (topic, partition) = self.any_partition();
+        let mut all: Vec<i32> = (0..self.plan.machines as i32).collect();
+        self.random.shuffle(&mut all);
+        all.truncate(self.plan.replication_factor);
+        let replicas = (self.random.u8(..4) > 0).then_some(all);
+        self.say(|| format!("{topic}-{partition} shall be on {replicas:?}"));
+        self.report.reassignments += 1;
+        self.ask(Call::Reassign(Reassignment { topic, partition, replicas }));
+    }
+
+    pub(super) fn elect(&mut self) {
+        let call = match self.random.u8(..3) {
+            0 => Call::Elect { partitions: vec![self.any_partition()], unclean: false },
+            1 => Call::Balance,
+            _ => Call::Drain(vec![self.random.i32(0..self.plan.machines as i32)]),
+        };
+        self.ask(call);
+    }
+
+    /// Somebody would rather have any leader than all records.
+    pub(super) fn elect_uncleanly(&mut self) {
+        let newest = self.checker.metadata.newest().filter(|_| self.plan.unclean);
+        let Some(topic) = newest.and_then(|image| image.topic(DATA_TOPIC)) else { return };
+        let leaderless = topic.iter().find(|(_, of)| of.leader < 0).map(|(index, _)| index);
+        let Some(partition) = leaderless else { return };
+        self.say(|| format!("{DATA_TOPIC}-{partition} shall have any leader"));
+        self.checker.elections.ask_for_any((topic.id, partition));
+        let partitions = vec![(DATA_TOPIC.to_owned(), partition)];
+        self.ask(Call::Elect { partitions, unclean: true });
+    }
+
+    /// A partition was in sync on one disk alone, which was lost before anything was committed: whoever leads now, nothing is missing.
+    pub(super) fn elect_where_nothing_was(&mut self) {
+        let Some(image) = self.checker.metadata.newest() else { return };
+        let partitions = image.topics().iter().flat_map(|topic| {
+            topic.iter().map(move |(index, of)| ((topic.id, index), topic.name.to_string(), of))
+        });
+        let mut lost = partitions.filter(|(key, _, of)| {
+            let mut heirs = of.isr.iter().chain(of.elr.iter()).chain(of.last_known_elr.iter());
+            of.leader < 0 && heirs.next().is_none() && self.checker.end_of(*key) == 0
+        });
+        let found = lost.next().map(|(key, topic, _)| (key, topic));
+        drop(lost);
+        let Some((key, topic)) = found else { return };
+        self.say(|| format!("{topic}-{} never had anything, and shall have any leader", key.1));
+        self.checker.elections.ask_for_first(key);
+        self.ask(Call::Elect { partitions: vec![(topic, key.1)], unclean: true });
+    }
+
+    /// A broker is taken for gone for good, and it comes back: with its disk, or as another machine under the same id.
+    pub(super) fn unregister(&mut self, victim: usize) {
+        if !self.is_spare(victim) {
+            return;
+        }
+        let longest = if self.random.bool() {
+            self.replace_disk(victim, 4_000);
+            2_000
+        } else {
+            1
+        };
+        let delay = self.random.u64(0..longest);
+        self.at(delay, Event::Unregister(victim));
+        self.and_others(victim);
+    }
+
+    /// The administrator's request goes out, unless everything is healed.
+    pub(super) fn unregister_now(&mut self, victim: usize) {
+        if !self.healed {
+            self.say(|| format!("{victim} shall be unregistered"));
+            self.report.unregistered += 1;
+            let newest = self.checker.metadata.newest();
+            let epoch = newest.and_then(|image| Some(image.broker(victim as i32)?.epoch));
+            self.machines[victim].unregistered_in = epoch;
+            self.ask(Call::Unregister(victim as i32));
+        }
+    }
+
+    /// Somebody lowers or raises it: of a topic, of the cluster, or in the files that brokers read when they start.
+    pub(super) fn change_minimum(&mut self) {
+        let most = self.plan.replication_factor;
+        let minimum = self.random.usize(self.plan.least_min_isr.min(most)..=most);
+        let resource = match self.random.u8(..4) {
+            0 => return self.roll_minimum(minimum),
+            1 => ConfigResource::Broker(None),
+            2 => ConfigResource::Topic(OFFSETS_TOPIC.to_owned()),
+            _ => ConfigResource::Topic(DATA_TOPIC.to_owned()),
+        };
+        let unset = self.random.u8(..4) == 0;
+        self.set_minimum(resource, (!unset).then_some(minimum));
+    }
+
+    /// The data's minimum, while faults go on.
+    pub(super) fn data_minimum(&mut self, minimum: usize) {
+        if !self.healed {
+            self.set_minimum(ConfigResource::Topic(DATA_TOPIC.to_owned()), Some(minimum));
+        }
+    }
+
+    pub(super) fn set_minimum(&mut self, resource: ConfigResource, minimum: Option<usize>) {
+        let value = minimum.map(|minimum| minimum.to_string());
+        self.say(|| format!("{MIN_ISR_KEY} of {resource:?} shall be {value:?}"));
+        self.report.minimums += 1;
+        self.ask(Call::Configure { resource, key: MIN_ISR_KEY, value });
+    }
+
+    fn roll_minimum(&mut self, minimum: usize) {
+        self.say(|| format!("brokers are started with {MIN_ISR_KEY}={minimum} from now on"));
+        self.report.minimums += 1;
+        self.started_with = minimum;
+        for machine in 0..self.machines.len() {
+            self.at(machine as u64 * ROLL_MS, Event::Restart(machine));
+        }
+    }
+
+    /// When everything is healed topics have the minimum again that they began with: who is gone for good is not waited for.
+    pub(super) fn restore_minimum(&mut self) {
+        let Some(image) = self.checker.metadata.newest() else { return };
+        let minimum = self.plan.min_isr;
+        let wanted = minimum.to_string();
+        let topics = image.topics().iter();
+        let differs = |topic: &&Arc<TopicImage>| topic.configs.get(MIN_ISR_KEY) != Some(&wanted);
+        let changed = topics.filter(differs).map(|topic| topic.name.to_string()).next();
+        if let Some(name) = changed {
+            self.set_minimum(ConfigResource::Topic(name), Some(minimum));
+        }
+    }
+
+    /// The topic goes; at once, or before long, there is another one of its name.
+    pub(super) fn delete_topic(&mut self) {
+        let newest = self.checker.metadata.newest();
+        if !self.plan.churns || newest.is_none_or(|image| image.topic(CHURN_TOPIC).is_none()) {
+            return;
+        }
+        self.ask(Call::DeleteTopic(CHURN_TOPIC.to_owned()));
+        if self.random.bool() {
+            self.create_topics(&[CHURN_TOPIC]);
+        }
+    }
+
+    /// Whether a partition was made where nobody but one was there, which was lost at that moment: nobody may lead it any more, and
+    /// nothing was ever in it. All that helps is another topic.
+    pub(super) fn is_lost_empty(&self) -> bool {
+        let newest = self.checker.metadata.newest();
+        let topic = newest.and_then(|image| image.topic(CHURN_TOPIC));
+        topic.is_some_and(|topic| {
+            topic.iter().any(|(index, of)| {
+                let mut heirs = of.isr.iter().chain(of.elr.iter());
+                let nobody = of.leader < 0 && heirs.all(|id| self.is_gone(*id as usize));
+                nobody && self.checker.end_of((topic.id, index)) == 0
+            })
+        })
+    }
+
+    /// The topic is given one more partition, where the controller likes, or where the administrator does.
+    pub(super) fn add_partition(&mut self) {
+        let newest = self.checker.metadata.newest();
+        let topic = newest.and_then(|image| image.topic(CHURN_TOPIC));
+        let Some(have) = topic.map(|topic| topic.partitions.len() as i32) else { return };
+        if !self.plan.churns || have >= CHURN_PARTITIONS {
+            return;
+        }
+        let mut all: Vec<i32> = (0..self.plan.machines as i32).collect();
+        self.random.shuffle(&mut all);
+        all.truncate(self.plan.replication_factor);
+        let assignments = self.random.bool().then(|| vec![all]);
+        let topic = CHURN_TOPIC.to_owned();
+        self.ask(Call::AddPartitions(MorePartitions { topic, count: have + 1, assignments }));
+    }
+
+    /// Topics that a leader asks the newest controller about, and whose deletion is committed. (One that others have deposed may
+    /// still say what has not changed.)
+    pub(super) fn gone_topics(&self, controller: usize, call: &Call) -> Vec<Uuid> {
+        let Call::Alter { changes, .. } = call else { return Vec::new() };
+        if self.controller() != Some(controller) {
+            return Vec::new();
+        }
+        let Some(image) = self.checker.metadata.newest() else { return Vec::new() };
+        let ids = changes.iter().map(|change| change.topic_id);
+        ids.filter(|id| image.topic_by_id(id).is_none()).collect()
+    }
+
+    /// Whether a machine votes, or shall.
+    pub(super) fn votes(&self, machine: usize) -> bool {
+        machine < self.plan.controllers
+    }
+
+    fn wanted_voters(&self) -> impl Iterator<Item = Voter> + Clone {
+        self.voters.iter().map(|machine| self.machines[*machine].replica())
+    }
+
+    /// Whether all machines that should vote do, and that is committed, as far as every leader knows, and nobody is about to change it.
+    pub(super) fn voters_are_whole(&self) -> bool {
+        let active = self.machines.iter().filter_map(|machine| machine.process.as_ref());
+        let mut active = active.map(|process| &process.quorum).filter(|node| node.is_active());
+        self.controller().is_some()
+            && Arc::strong_count(&self.voter_requests) == 1
+            && active.all(|node| {
+                // What is not committed may go with the leader's disk, and until then the voters that it names decide.
+                node.committed_voters().is_some_and(|voters| {
+                    voters == node.voters()
+                        && self.wanted_voters().all(|voter| voters.contains(voter))
+                        && voters.len() == self.voters.len()
+                })
+            })
+    }
+
+    /// Brings the voters one step nearer to what they should be.
+    pub(super) fn repair_voters(&mut self) -> Result<(), String> {
+        let Some(leader) = self.controller() else { return Ok(()) };
+        if self.voters_are_whole() {
+            return Ok(());
+        }
+        let Some(process) = &self.machines[leader].process else { return Ok(()) };
+        let voters = process.quorum.voters();
+        let missing = self.wanted_voters().find(|voter| voters.directory(voter.id).is_none());
+        let is_wanted = |of: &Voter| {
+            self.wanted_voters().any(|wanted| wanted.id == of.id && voters.contains(wanted))
+        };
+        // One whose disk is lost goes first: without the others there may be no majority.
+        let has_disk = |of: &Voter| self.machines[of.id as usize].replica() == *of;
+        let old = voters.iter().filter(|of| !is_wanted(of)).min_by_key(has_disk);
+        match (old, missing) {
+            (Some(old), _) => self.ask_for_voters(leader, VoterChange::Remove(old)),
+            (None, Some(missing)) => self.ask_for_voters(leader, VoterChange::Add(missing)),
+            (None, None) => Ok(()),
+        }
+    }
+
+    fn ask_for_voters(&mut self, leader: usize, change: VoterChange) -> Result<(), String> {
+        if self.machines[leader].paused_until > self.now() {
+            return Ok(());
+        }
+        self.say(|| format!("the administrator asks {leader}: {change:?}"));
+        let unanswered = Arc::clone(&self.voter_requests);
+        let done = ChangeDone::new(move |_| drop(unanswered));
+        self.hand_in(leader, vec![Input::ChangeVoters { change, done }])
+    }
+
+    /// One voter is replaced by another node for good; or the administrator asks for something that leaves a quorum without a
+    /// majority: for a node that never votes, or to remove a voter that is needed.
+    pub(super) fn change_voters(&mut self) -> Result<(), String> {
+        let spare = (0..self.plan.controllers).find(|machine| !self.voters.contains(machine));
+        match spare {
+            Some(spare) if self.random.bool() && self.voters_are_whole() => {
+                let leaves = self.random.usize(..self.voters.len());
+                self.say(|| format!("{spare} shall vote, and {} no more", self.voters[leaves]));
+                self.voters[leaves] = spare;
+                self.repair_voters()
+            }
+            _ => self.ask_for_wrong_voters(),
+        }
+    }
+
+    /// What no quorum should agree to. (If one does without harm, that is put right before long.)
+    pub(super) fn ask_for_wrong_voters(&mut self) -> Result<(), String> {
+        let Some(leader) = self.controller() else { return Ok(()) };
+        let brokers = self.plan.controllers..self.plan.machines;
+        if !brokers.is_empty() && self.random.bool() {
+            let broker = self.random.usize(brokers);
+            let replica = self.machines[broker].replica();
+            return self.ask_for_voters(leader, VoterChange::Add(replica));
+        }
+        let Some(process) = &self.machines[leader].process else { return Ok(()) };
+        let alive = |voter: &Voter| {
+            let machine = self.machines.get(voter.id as usize);
+            voter.id != leader as i32 && machine.is_some_and(|machine| machine.process.is_some())
+        };
+        let Some(voter) = process.quorum.voters().iter().find(alive) else { return Ok(()) };
+        self.ask_for_voters(leader, VoterChange::Remove(voter))
+    }
+
+    /// A machine never comes back: somebody else votes in its place, if there is anybody. In a hurry the administrator may ask for
+    /// the wrong one to be removed first.
+    pub(super) fn loses_for_good(&mut self, machine: usize) {
+        self.say(|| format!("{machine} is gone for good"));
+        self.lose_messages_of(machine);
+        self.voters.retain(|voter| *voter != machine);
+        let others = (0..self.plan.controllers).filter(|other| *other != machine);
+        let spare = others.into_iter().find(|other| !self.voters.contains(other));
+        self.voters.extend(spare.filter(|_| self.voters.len() < VOTERS));
+        if self.random.bool() {
+            self.at(20, Event::WrongVoters);
+        }
+    }
+
+    /// Somebody sets how long a group waits for its members, or for more changes, or takes that back.
+    pub(super) fn change_group(&mut self, group: usize) {
+        let draw = self.random.usize(..4);
+        let (key, value) = match draw {
+            0 => (SESSION, Some(SHORTEST_SESSION_MS)),
+            1 => (INTERVAL, Some(600)),
+            2 => (SESSION, None),
+            _ => (INTERVAL, None),
+        };
+        let resource = ConfigResource::Group(group_name(group).to_string());
+        let value = value.map(|ms| ms.to_string());
+        self.say(|| format!("{key} of {resource:?} shall be {value:?}"));
+        self.ask(Call::Configure { resource, key, value });
     }
 }

@@ -1,21 +1,46 @@
 //! [`Coordinator`]: the groups of a partition of `__consumer_offsets`, as its leader keeps them.
+//!
+//! What a coordinator is asked by the members of its groups.
+//!
+//! The requests of members that join a group, and want to be given their part.
+//!
+//! What a coordinator wants to be done: records, answers and deadlines, as `broker::group` does it around [`groups::Coordinator`].
+//!
+//! What groups with the new protocol know of the cluster, as `broker::group::known` has it.
+//!
+//! What a coordinator is asked by members with the new protocol, as `broker::group::consumers` does it.
 
-use std::collections::BTreeSet;
+use std::borrow::Cow;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use groups::coordinator::Output;
+use groups::consumer::{AWAY, LEAVING, unserved_consumer};
+use groups::coordinator::{Answer, Output, Write, WriteId, unserved_heartbeat};
 use groups::record::{self, Entry};
-use groups::{GroupSettings, Migration, Now, Replay, Shard};
+use groups::{
+    ConsumerHeartbeat, GroupSettings, Join, JoinAnswer, Leaving, Migration, Now, Replay, Shard,
+    Sync, SyncAnswer, Topic, Topics, refusal,
+};
+use protocol::messages::{
+    ConsumerGroupHeartbeatRequest, ConsumerGroupTargetAssignmentMemberKey,
+    ConsumerProtocolSubscription, StreamsGroupTargetAssignmentMemberKey,
+};
 use protocol::records::Batch;
-use protocol::{Str, Uuid};
+use protocol::{Encoder, ErrorCode, Message as _, Str, Uuid};
 use quorum::MetadataImage;
+use quorum::image::TopicImage;
 
-use super::expiry::Expiries;
-use super::group_configs::{configs, streams_configs};
-use super::group_topics::GroupTopics;
+use super::admin::{configs, streams_configs};
+use super::client::Kind;
+use super::event::Task;
+use super::group_check::Expiries;
+use super::hosted::{Appended, Taken, Waited, record_batch};
 use super::keyed::Place;
-use super::message::Key;
+use super::message::{Ask, GroupAnswer, Key, Message};
+use super::subscriber::{self, ClassicAsk};
+use super::world::World;
+use super::{CHURN_TOPIC, DATA_TOPIC, Mistake};
 
 pub(super) const SETTINGS: GroupSettings = GroupSettings {
     initial_rebalance_delay_ms: 80,
@@ -23,6 +48,15 @@ pub(super) const SETTINGS: GroupSettings = GroupSettings {
     max_session_timeout_ms: 60_000,
     max_size: 100,
 };
+/// `session.timeout.ms` of members.
+const SESSION_MS: i32 = 1_200;
+/// `max.poll.interval.ms` of members.
+const REBALANCE_MS: i32 = 1_500;
+/// The only assignor.
+const ASSIGNOR: &str = "range";
+const PROTOCOL_TYPE: &str = "consumer";
+/// How often deadlines are looked at.
+const TICK_MS: u64 = 40;
 
 /// What a broker runs for the partition. Who waits: address in the network, and request.
 pub(super) type Groups = groups::Coordinator<(usize, u64)>;
@@ -198,5 +232,395 @@ impl Coordinator {
     pub(super) fn offset(&self, group: usize, topic: (&str, Option<&Uuid>), index: i32) -> i64 {
         let committed = self.groups.offset(&group_name(group), topic, index);
         committed.map_or(-1, |committed| committed.offset)
+    }
+}
+
+/// What a member is told by who cannot serve it, as `broker::group::operations` does.
+fn unserved(ask: &Ask, error: ErrorCode) -> GroupAnswer {
+    match ask {
+        Ask::Join { member } => GroupAnswer::Joined(JoinAnswer::error(member.clone(), error)),
+        Ask::Sync { .. } => GroupAnswer::Synced(SyncAnswer::unserved(error)),
+        Ask::Heartbeat { .. } => GroupAnswer::Code(unserved_heartbeat(error)),
+        Ask::Leave { .. } | Ask::Commit { .. } | Ask::CommitAll(_) => GroupAnswer::Code(error),
+        Ask::Offsets(_) => GroupAnswer::Offsets(Err(error)),
+        Ask::Beat(_) => GroupAnswer::Beat(Box::new(unserved_consumer(error))),
+        Ask::Classic(ask) => ask.unserved(error),
+    }
+}
+
+/// What a member asks that joins.
+pub(super) fn join(member_id: Str, fresh_member_id: Str) -> Join {
+    Join {
+        // The coordinator gives it.
+        request: 0,
+        member_id,
+        instance_id: None,
+        fresh_member_id,
+        require_known_member_id: true,
+        can_skip_assignment: false,
+        client_id: Str::EMPTY,
+        client_host: Str::EMPTY,
+        rebalance_timeout_ms: REBALANCE_MS,
+        session_timeout_ms: SESSION_MS,
+        protocol_type: PROTOCOL_TYPE.into(),
+        protocols: vec![(ASSIGNOR.into(), subscription())],
+    }
+}
+
+/// What a member asks that has joined; the leader brings the assignments.
+pub(super) fn sync(member_id: Str, generation: i32, assignments: Vec<(Str, Vec<i32>)>) -> Sync {
+    let assignments = assignments.into_iter();
+    Sync {
+        request: 0,
+        generation,
+        member_id,
+        instance_id: None,
+        protocol_type: None,
+        protocol_name: None,
+        assignments: assignments
+            .map(|(member, parts)| (member, parts.iter().map(|p| *p as u8).collect()))
+            .collect(),
+    }
+}
+
+/// Members say that they read one topic, so that what they commit for the other one expires.
+fn subscription() -> Bytes {
+    let topics = vec![Str::from_static(CHURN_TOPIC)];
+    let subscription = ConsumerProtocolSubscription { topics, ..Default::default() };
+    let mut encoder = Encoder::new();
+    encoder.i16(0);
+    let encoded = subscription.encode(&mut encoder, 0).and_then(|()| encoder.finish_bytes());
+    encoded.unwrap_or_default()
+}
+
+/// What a coordinator wants to be done.
+pub(super) type Outputs = Vec<Output<(usize, u64)>>;
+
+/// The topics of an image.
+#[derive(Debug)]
+pub(super) struct GroupTopics(pub(super) Arc<MetadataImage>);
+
+impl Topics for GroupTopics {
+    fn by_name(&self, name: &str) -> Option<Topic> {
+        self.0.topic(name).map(topic)
+    }
+
+    fn by_id(&self, id: &Uuid) -> Option<Topic> {
+        self.0.topic_by_id(id).map(topic)
+    }
+
+    fn last_created(&self) -> i64 {
+        // Only expressions need it, and nobody subscribes by one.
+        0
+    }
+}
+
+fn topic(of: &Arc<TopicImage>) -> Topic {
+    Topic { name: of.name.clone(), id: of.id, partitions: of.partitions.len() as i32 }
+}
+
+impl World {
+    pub(super) fn serve_group(
+        &mut self,
+        machine: usize,
+        (from, id): (usize, u64),
+        key: Key,
+        group: usize,
+        ask: Ask,
+    ) {
+        let shown = matches!(ask, Ask::Offsets(_)) && self.shows_offsets(machine, &key, group);
+        if let Err(error) = self.coordinates(machine, &key)
+            && !(shown && error == ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)
+        {
+            return self.answer_member(machine, (from, id), unserved(&ask, error));
+        }
+        if let Ask::Offsets(member) = &ask {
+            let who = member.as_ref().map(|(member, epoch)| (&**member, *epoch));
+            if let Err(error) = self.may_read(machine, &key, group, who) {
+                return self.answer_member(machine, (from, id), GroupAnswer::Offsets(Err(error)));
+            }
+            self.positions_are_told(machine, &key, group);
+            let offsets = self.offsets_of(machine, &key, group);
+            return self.answer_member(machine, (from, id), GroupAnswer::Offsets(Ok(offsets)));
+        }
+        if let Ask::Commit { member, generation, lane, topic_id, offset } = ask {
+            let commit = (group, lane, topic_id, offset);
+            return self.commit(machine, (from, id), key, (member, generation), commit);
+        }
+        if let Ask::CommitAll(offsets) = &ask {
+            return self.commit_all(machine, (from, id), key, offsets);
+        }
+        if let Ask::Classic(ask) = ask {
+            return self.subscriber_joins(machine, (from, id), key, group, *ask);
+        }
+        if let Ask::Beat(request) = ask {
+            return self.subscriber_beats(machine, (from, id), key, *request);
+        }
+        let (now, name) = (self.group_now(machine), group_name(group));
+        let fresh = match ask {
+            Ask::Join { .. } => Str::from(format!("m{:x}", self.random.u64(..))),
+            _ => Str::EMPTY,
+        };
+        let Some(Coordinator { groups, .. }) = self.coordinator(machine, &key) else { return };
+        let (code, outputs) = match ask {
+            Ask::Join { member } => {
+                (None, groups.join(&name, join(member, fresh), (from, id), now))
+            }
+            Ask::Sync { member, generation, assignments } => {
+                let sync = sync(member, generation, assignments);
+                (None, groups.sync(&name, sync, (from, id), now))
+            }
+            Ask::Heartbeat { member, generation } => {
+                (Some(groups.heartbeat(&name, (&member, None), generation, now)), Vec::new())
+            }
+            Ask::Leave { member } => {
+                let leaving = Leaving { member_id: member, instance_id: None };
+                (None, groups.leave(&name, &[leaving], (from, id), now))
+            }
+            Ask::Commit { .. }
+            | Ask::CommitAll(_)
+            | Ask::Offsets(_)
+            | Ask::Beat(_)
+            | Ask::Classic(_) => (None, Vec::new()),
+        };
+        self.carry_out(machine, key, outputs, None);
+        if let Some(code) = code {
+            self.answer_member(machine, (from, id), GroupAnswer::Code(code));
+        }
+    }
+
+    /// Sends a member of a group the answer to its request.
+    pub(super) fn answer_member(
+        &mut self,
+        machine: usize,
+        (to, id): (usize, u64),
+        told: GroupAnswer,
+    ) {
+        self.send(machine, to, Message::GroupAnswered { id, told });
+    }
+
+    pub(super) fn coordinator(&mut self, machine: usize, key: &Key) -> Option<&mut Coordinator> {
+        self.process(machine)?.partitions.get_mut(key)?.coordinator.as_mut()
+    }
+
+    pub(super) fn group_now(&self, machine: usize) -> Now {
+        let (monotonic, wall_ms) = self.clocks(machine);
+        Now { monotonic_ms: u64::try_from(monotonic).unwrap_or(0), wall_ms }
+    }
+
+    /// Carries out what a coordinator wants, and what follows from that. `commit`: it is an offset that a member commits.
+    pub(super) fn carry_out(
+        &mut self,
+        machine: usize,
+        key: Key,
+        outputs: Outputs,
+        commit: Option<Taken>,
+    ) {
+        let (mut outputs, mut waits) = (VecDeque::from(outputs), Vec::new());
+        while let Some(output) = outputs.pop_front() {
+            let Some(coordinator) = self.coordinator(machine, &key) else { return };
+            match output {
+                Output::Append(write) => {
+                    let epoch = coordinator.epoch;
+                    let (appended, more) = self.append_write(machine, key, &write);
+                    outputs.extend(more);
+                    waits.extend(appended.map(|appended| {
+                        let (Appended::New { base, .. } | Appended::Duplicate { base, .. }) =
+                            &appended;
+                        let commit = commit.map(|taken| Taken { log_offset: *base, ..taken });
+                        (Waited::Group { epoch, write: write.id, commit }, appended)
+                    }));
+                }
+                Output::Answer(who, answer) => {
+                    let told = match answer {
+                        Answer::Joined(answer) => GroupAnswer::Joined(answer),
+                        Answer::Synced(answer) => GroupAnswer::Synced(answer),
+                        Answer::Written(result) => {
+                            GroupAnswer::Code(result.err().unwrap_or(ErrorCode::NONE))
+                        }
+                        Answer::Left(codes) => {
+                            let first = codes.map(|of| of.first().copied().unwrap_or_default());
+                            GroupAnswer::Code(first.unwrap_or_else(|error| error))
+                        }
+                        Answer::Heartbeat(answer) => {
+                            self.partitions_are_given(machine, key, who, &answer);
+                            GroupAnswer::Beat(Box::new(answer))
+                        }
+                        Answer::Streams(answer) => {
+                            let data =
+                                self.checker.metadata.newest().and_then(|of| of.topic(DATA_TOPIC));
+                            let topic_id = data.map_or(Uuid::ZERO, |topic| topic.id);
+                            let answer = subscriber::streams_answer(answer.response, topic_id);
+                            self.partitions_are_given(machine, key, who, &answer);
+                            GroupAnswer::Beat(Box::new(answer))
+                        }
+                    };
+                    self.answer_member(machine, who, told);
+                }
+                Output::WakeAt(group, at_ms) => {
+                    coordinator.wakes.insert((at_ms, group));
+                }
+                // No member subscribes by an expression.
+                Output::Match(..) => {}
+            }
+        }
+        // What is committed at once is the next thing that the coordinator hears of.
+        for (what, appended) in waits {
+            self.wait(machine, key, (machine, 0), what, appended);
+        }
+    }
+
+    fn append_write(
+        &mut self,
+        machine: usize,
+        key: Key,
+        write: &Write,
+    ) -> (Option<Appended>, Outputs) {
+        let (now, (_, wall)) = (self.group_now(machine), self.clocks(machine));
+        let mut records = Cow::Borrowed(&write.records);
+        if self.has(Mistake::TargetsUnwritten) {
+            let kinds = [
+                ConsumerGroupTargetAssignmentMemberKey::RECORD_TYPE,
+                StreamsGroupTargetAssignmentMemberKey::RECORD_TYPE,
+            ];
+            let is_target =
+                |key: &[u8]| kinds.iter().any(|kind| key.starts_with(&kind.to_be_bytes()));
+            let targets = records.to_mut().iter_mut().filter(|(key, _)| is_target(key));
+            targets.for_each(|(_, value)| *value = None);
+        }
+        let appended = match record_batch(wall, &records) {
+            Some(batch) => self.append(machine, key, &batch).map_err(refusal),
+            None => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
+        };
+        let base_offset = match &appended {
+            Ok(Appended::New { base, .. } | Appended::Duplicate { base, .. }) => Ok(*base),
+            Err(error) => Err(*error),
+        };
+        let coordinator = self.coordinator(machine, &key);
+        let more = coordinator.map(|of| of.groups.appended(write, base_offset, now));
+        (appended.ok(), more.unwrap_or_default())
+    }
+
+    /// Records of groups are committed, or will not be in time.
+    pub(super) fn group_written(
+        &mut self,
+        machine: usize,
+        key: Key,
+        (epoch, write): (i32, WriteId),
+        commit: Option<Taken>,
+        result: Result<(), ErrorCode>,
+    ) {
+        if let (Some(of), Ok(())) = (commit, result) {
+            self.checker.offset_taken(epoch, &of);
+        }
+        let now = self.group_now(machine);
+        let coordinator = self.coordinator(machine, &key).filter(|of| of.epoch == epoch);
+        let Some(coordinator) = coordinator else { return };
+        let outputs = coordinator.groups.written(write, result.map_err(refusal), now);
+        self.carry_out(machine, key, outputs, None);
+    }
+
+    /// Deadlines of members and rebalances, for as long as this leadership lasts.
+    pub(super) fn tick_groups(
+        &mut self,
+        machine: usize,
+        key: Key,
+        epoch: i32,
+    ) -> Result<(), String> {
+        self.sweep_offsets(machine, key);
+        let now = self.group_now(machine);
+        let is_its = |of: &&mut Coordinator| of.epoch == epoch;
+        let Some(coordinator) = self.coordinator(machine, &key).filter(is_its) else {
+            return Ok(());
+        };
+        let due: Vec<_> =
+            coordinator.wakes.extract_if(.., |(at_ms, _)| *at_ms <= now.monotonic_ms).collect();
+        for (at_ms, group) in due {
+            let Some(coordinator) = self.coordinator(machine, &key).filter(is_its) else {
+                return Ok(());
+            };
+            let outputs = coordinator.groups.wake(&group, at_ms, now);
+            self.carry_out(machine, key, outputs, None);
+        }
+        self.task(machine, TICK_MS, Task::Groups(key, epoch));
+        Ok(())
+    }
+
+    pub(super) fn subscriber_beats(
+        &mut self,
+        machine: usize,
+        who: (usize, u64),
+        key: Key,
+        mut request: ConsumerGroupHeartbeatRequest,
+    ) {
+        if request.member_epoch > 0 && self.has(Mistake::SilenceIsConsent) {
+            request.topic_partitions = Some(Vec::new());
+        }
+        if request.member_epoch == AWAY && self.has(Mistake::StaticMembersForgotten) {
+            request.member_epoch = LEAVING;
+        }
+        let (now, is_streams) = (self.group_now(machine), self.plan.has_streams_groups());
+        let Some(coordinator) = self.informed(machine, &key, who) else { return };
+        let outputs = if is_streams {
+            coordinator.groups.streams_heartbeat(&subscriber::streams_heartbeat(request), who, now)
+        } else {
+            let beat = ConsumerHeartbeat { request, version: 1, ..ConsumerHeartbeat::default() };
+            coordinator.groups.consumer_heartbeat(&beat, who, now)
+        };
+        self.carry_out(machine, key, outputs, None);
+    }
+
+    /// A member of the same group asks something with the classic protocol.
+    pub(super) fn subscriber_joins(
+        &mut self,
+        machine: usize,
+        who: (usize, u64),
+        key: Key,
+        group: usize,
+        ask: ClassicAsk,
+    ) {
+        let (now, name) = (self.group_now(machine), group_name(group));
+        let fresh_member_id = Str::from(format!("m{:x}", self.random.u64(..)));
+        let Some(coordinator) = self.informed(machine, &key, who) else { return };
+        let outputs = match ask {
+            ClassicAsk::Join(join) => {
+                coordinator.groups.join(&name, Join { fresh_member_id, ..join }, who, now)
+            }
+            ClassicAsk::Sync(sync) => coordinator.groups.sync(&name, sync, who, now),
+        };
+        self.carry_out(machine, key, outputs, None);
+    }
+
+    /// The coordinator, with what this broker knows of topics and configs; `None` also when the request was given up, as its connection is
+    /// closed, or was read before.
+    fn informed(
+        &mut self,
+        machine: usize,
+        key: &Key,
+        (from, id): (usize, u64),
+    ) -> Option<&mut Coordinator> {
+        let client = from.checked_sub(self.machines.len()).and_then(|of| self.clients.get_mut(of));
+        let Kind::Subscriber(member) = &mut client?.kind else { return None };
+        if !member.awaits(id) || member.read.replace(id) == Some(id) {
+            return None;
+        }
+        let image = Arc::clone(&self.process(machine)?.applied);
+        let coordinator = self.coordinator(machine, key)?;
+        coordinator.groups.set_configs(configs(&image, coordinator.migration));
+        coordinator.groups.set_topics(Arc::new(GroupTopics(image)));
+        Some(coordinator)
+    }
+
+    /// Whether somebody may read the offsets of a group.
+    pub(super) fn may_read(
+        &mut self,
+        machine: usize,
+        key: &Key,
+        group: usize,
+        who: Option<(&str, i32)>,
+    ) -> Result<(), ErrorCode> {
+        let Some((member, epoch)) = who else { return Ok(()) };
+        let coordinator = self.coordinator(machine, key).ok_or(ErrorCode::NOT_COORDINATOR)?;
+        coordinator.groups.check_fetch(&group_name(group), Some(member), epoch)
     }
 }

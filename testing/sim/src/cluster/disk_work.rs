@@ -1,15 +1,43 @@
 //! A broker's work with its disk: checkpoints, and what happens when it is full or fails.
+//!
+//! Retention and checkpoints. As in `broker::partition::housekeeping`, a round takes the partitions that there are when it begins, and
+//! comes to one after another: topics may be deleted and made anew meanwhile.
+//!
+//! Flushes of partitions. One partition is flushed by one thread at a time, as `storage::Flusher` has it.
+//!
+//! Compaction of the coordinators' partitions and of changelogs, as `broker::partition::compaction` does it: planned and worked off beside everything else, and
+//! taken over in one step.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
+use parking_lot::Mutex;
+use protocol::ErrorCode;
+use storage::log::{Compacted, CompactionRules, FlushPlan, KeyOffsets, ReadError};
 use storage::{DiskError, Writes};
 
+use super::Mistake;
 use super::event::Task;
-use super::process::{Offline, Process};
+use super::hosted::Hosted;
+use super::machine::{Offline, Process};
+use super::message::Key;
+use super::plan::is_changelog;
 use super::world::World;
+use crate::SimDisk;
 
 /// How often it is looked whether a full disk is to be probed.
 const PROBE_MS: u64 = 100;
+/// How long a partition takes at most when there is much to remove.
+const LONG_MS: u64 = 400;
+/// Tombstones stay: a replica that is away for longer than they do would bring back what they have deleted.
+const RULES: CompactionRules = CompactionRules {
+    min_dirty_ratio: 0.1,
+    min_lag_ms: 0,
+    max_lag_ms: i64::MAX,
+    delete_retention_ms: i64::MAX / 4,
+};
+/// Room for few keys, so that a run does not always come to the end.
+const KEY_BYTES: usize = 800;
 
 /// Recovery point and log start of partitions, as they were at some time.
 pub(super) type Points = Vec<((String, i32), i64, i64)>;
@@ -32,6 +60,38 @@ impl Process {
         });
         points.collect()
     }
+
+    /// A partition has left. Who still holds it goes on with it.
+    pub(super) fn keep_former(&mut self, key: Key, hosted: Hosted) {
+        if self.to_clean.contains(&key) || !hosted.flushing.is_empty() {
+            self.former.insert(key, hosted);
+        }
+    }
+}
+
+/// A plan that has run.
+type Ran = (FlushPlan, Result<(), DiskError>);
+
+/// [`Mistake::FlushesAtOnce`]: runs `other` in the middle of `plan`, where that gives a file another name. Gives both in the order in
+/// which they end.
+fn run_at_once(disk: &SimDisk, plan: FlushPlan, other: FlushPlan) -> Vec<Ran> {
+    let run = |plan: FlushPlan| {
+        let result = plan.run_at_once();
+        (plan, result)
+    };
+    let (todo, done) = (Arc::new(Mutex::new(Some(other))), Arc::new(Mutex::new(Vec::new())));
+    let (other, ran) = (Arc::clone(&todo), Arc::clone(&done));
+    disk.before_rename(move || {
+        let other = other.lock().take();
+        ran.lock().extend(other.map(run));
+    });
+    let first = run(plan);
+    disk.forget_meanwhile();
+    let mut ran = std::mem::take(&mut *done.lock());
+    ran.push(first);
+    let late = todo.lock().take();
+    ran.extend(late.map(run));
+    ran
 }
 
 impl World {
@@ -96,6 +156,221 @@ impl World {
         match process.log_dir.write_checkpoints(points) {
             Err(error) if !error.is_transient() => self.disk_failed(machine, &error),
             _ => Ok(()),
+        }
+    }
+
+    pub(super) fn housekeeping(&mut self, machine: usize) -> Result<(), String> {
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        process.to_clean = process.partitions.keys().copied().collect();
+        self.clean_next(machine)
+    }
+
+    /// Applies retention to the next partition, and gives memory of old producers and logs back.
+    pub(super) fn clean_next(&mut self, machine: usize) -> Result<(), String> {
+        let (_, wall) = self.clocks(machine);
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        let Some(key) = process.to_clean.pop() else { return self.end_housekeeping(machine) };
+        let held = process.partitions.get_mut(&key).or_else(|| process.former.get_mut(&key));
+        let cleaned = held.map_or(Ok(()), |hosted| {
+            let mark = hosted.replica.high_watermark().offset;
+            let log = hosted.replica.log_mut();
+            let removed = log.apply_retention(mark, wall);
+            log.cool();
+            log.expire_producers(wall, 24 * 3_600_000);
+            removed.map(|_| ())
+        });
+        self.go_down_if_failed(machine, cleaned)?;
+        let process = self.process(machine);
+        let hosted = process.and_then(|of| of.partitions.get(&key));
+        if hosted.is_some_and(|hosted| hosted.is_compacted) {
+            self.task(machine, 1, Task::Compact(key));
+        }
+        let busy = !self.healed && self.random.u8(..6) == 0;
+        let delay = self.random.u64(0..=if busy { LONG_MS } else { 2 });
+        self.task(machine, delay, Task::CleanNext);
+        Ok(())
+    }
+
+    fn end_housekeeping(&mut self, machine: usize) -> Result<(), String> {
+        let stale = self.has(Mistake::StaleCheckpoints);
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        process.former.retain(|_, hosted| !hosted.flushing.is_empty());
+        if stale {
+            let points = process.points();
+            let delay = self.random.u64(20..1_000);
+            self.task(machine, delay, Task::WritePoints(points));
+        } else {
+            let written = process.checkpoint();
+            self.go_down_if_failed(machine, written)?;
+        }
+        let delay = self.random.u64(300..2_000);
+        self.task(machine, delay, Task::Housekeeping);
+        Ok(())
+    }
+
+    /// A disk that fails ends the process; one that is only full does not.
+    fn go_down_if_failed(
+        &mut self,
+        machine: usize,
+        done: Result<(), DiskError>,
+    ) -> Result<(), String> {
+        match done {
+            Err(error) if !error.is_transient() => self.disk_failed(machine, &error),
+            _ => Ok(()),
+        }
+    }
+
+    /// Queues a flush of everything that is appended until it begins.
+    pub(super) fn request_flush(&mut self, machine: usize, key: Key) {
+        let Some(process) = self.process(machine) else { return };
+        let Some(hosted) = process.partitions.get_mut(&key) else { return };
+        if !std::mem::replace(&mut hosted.flush_queued, true) {
+            let delay = self.random.u64(0..2);
+            self.task(machine, delay, Task::Flush(key));
+        }
+    }
+
+    /// A flush begins: what is in the log now is on the disk when the disk has had its time, and not before.
+    pub(super) fn flush(&mut self, machine: usize, key: Key) -> Result<(), String> {
+        let slow = self.machines[machine].sync_ms;
+        let most = if self.has(Mistake::FlushesAtOnce) { 2 } else { 1 };
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        let Some(hosted) = process.partitions.get_mut(&key) else { return Ok(()) };
+        if hosted.flushing.len() >= most {
+            // It begins when the other one has ended.
+            return Ok(());
+        }
+        hosted.flush_queued = false;
+        let plan = hosted.replica.log_mut().plan_flush();
+        hosted.flushing.push(plan);
+        let delay = self.random.u64(0..=slow);
+        self.task(machine, delay, Task::Flushed(key));
+        Ok(())
+    }
+
+    /// The disk has had its time.
+    pub(super) fn flushed(&mut self, machine: usize, key: Key) -> Result<(), String> {
+        let retries = self.has(Mistake::FailedSyncRetried);
+        let disk = self.machines[machine].disk.clone();
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        let Some(hosted) = process.partitions.get_mut(&key) else {
+            return self.flush_former(machine, key);
+        };
+        let mut plans = std::mem::take(&mut hosted.flushing).into_iter();
+        let ran = match (plans.next(), plans.next()) {
+            (Some(plan), Some(other)) => run_at_once(&disk, plan, other),
+            (Some(plan), None) if retries => {
+                let result = plan.run_at_once().or_else(|_| plan.run_at_once());
+                vec![(plan, result)]
+            }
+            (Some(plan), None) => {
+                let result = plan.run();
+                vec![(plan, result)]
+            }
+            _ => Vec::new(),
+        };
+        for (plan, result) in ran {
+            self.note_flush(machine, key, &plan, result)?;
+        }
+        let queued = self.process(machine).and_then(|process| process.partitions.get(&key));
+        if queued.is_some_and(|hosted| hosted.flush_queued) {
+            self.task(machine, 0, Task::Flush(key));
+        }
+        Ok(())
+    }
+
+    /// A flush began before its partition left.
+    fn flush_former(&mut self, machine: usize, key: Key) -> Result<(), String> {
+        let former = self.process(machine).and_then(|process| process.former.get_mut(&key));
+        let plans = former.map(|hosted| std::mem::take(&mut hosted.flushing)).unwrap_or_default();
+        match plans.iter().try_for_each(FlushPlan::run) {
+            Err(error) if !error.is_transient() => self.disk_failed(machine, &error),
+            _ => Ok(()),
+        }
+    }
+
+    fn note_flush(
+        &mut self,
+        machine: usize,
+        key: Key,
+        plan: &FlushPlan,
+        result: Result<(), DiskError>,
+    ) -> Result<(), String> {
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        let Some(hosted) = process.partitions.get_mut(&key) else { return Ok(()) };
+        if let Err(error) = result {
+            hosted.replica.log_mut().flush_failed(plan, &error);
+            process.gate.lock().refused(&error);
+            let waits = std::mem::take(&mut hosted.waits);
+            self.fail_waits(machine, key, waits, ErrorCode::KAFKA_STORAGE_ERROR);
+            if !error.is_transient() {
+                return self.disk_failed(machine, &error);
+            }
+            // A full disk is not the end; it is asked again when there is something to do.
+            self.task(machine, 50, Task::Flush(key));
+            self.look_at_gate(machine);
+            return Ok(());
+        }
+        let changed = hosted.replica.flushed(plan);
+        if hosted.replica.is_follower() {
+            let leader = hosted.replica.assignment().leader;
+            self.task(machine, 0, Task::Fetch(leader));
+        }
+        self.react_to(machine, key, changed);
+        Ok(())
+    }
+
+    /// Begins a run, if there is enough to do: one group of segments.
+    pub(super) fn compact(&mut self, machine: usize, key: Key) -> Result<(), String> {
+        let hasty = self.has(Mistake::CompactsUncommitted);
+        let undecided = self.has(Mistake::CompactsUndecided);
+        let (_, wall) = self.clocks(machine);
+        let commit_end = self.commit_ends.as_ref().map(|ends| ends.get(&key).copied());
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        let Some(hosted) = process.partitions.get_mut(&key) else { return Ok(()) };
+        let log = hosted.replica.log();
+        if is_changelog(&hosted.topic)
+            && commit_end.is_some_and(|end| end != Some(log.end_offset()))
+        {
+            return Ok(());
+        }
+        let stable = match (hasty, undecided) {
+            (true, _) => Some(log.end()),
+            (_, true) => Some(hosted.replica.high_watermark()),
+            _ => hosted.replica.compactable(),
+        };
+        let run = stable.and_then(|stable| log.plan_compaction(RULES, stable, wall));
+        let Some(mut run) = run else { return Ok(()) };
+        let mut keys = KeyOffsets::new(KEY_BYTES);
+        let worked = run.index(&mut keys, &|| false);
+        match worked.and_then(|()| run.next_group(&keys, &|| false)) {
+            Ok(compacted) => {
+                hosted.compacted = compacted;
+                let delay = self.random.u64(0..60);
+                self.task(machine, delay, Task::TakeCompacted(key));
+                Ok(())
+            }
+            Err(ReadError::Disk(error)) if error.is_transient() => Ok(()),
+            Err(ReadError::Disk(error)) => self.disk_failed(machine, &error),
+            Err(error) => Err(format!("{machine} cannot compact {}: {error}", key.1)),
+        }
+    }
+
+    pub(super) fn take_compacted(&mut self, machine: usize, key: Key) -> Result<(), String> {
+        let of = &mut self.machines[machine];
+        let Some(process) = &mut of.process else { return Ok(()) };
+        let Some(hosted) = process.partitions.get_mut(&key) else { return Ok(()) };
+        let Some(compacted): Option<Compacted> = hosted.compacted.take() else { return Ok(()) };
+        match hosted.replica.log_mut().take_compacted(&compacted) {
+            Ok(taken) => {
+                if taken {
+                    self.report.compacted += 1;
+                    of.disk.look(|| self.checker.compacted(machine, key, hosted));
+                }
+                Ok(())
+            }
+            Err(storage::log::OpenError::Disk(error)) => self.disk_failed(machine, &error),
+            Err(error) => Err(format!("{machine} cannot take over a segment: {error}")),
         }
     }
 }

@@ -1,12 +1,106 @@
 //! What happens next of all that may go wrong, and to whom.
+//!
+//! When a machine may lose what it has.
+//!
+//! Disks that are lost, full, slow, or not what they were.
+//!
+//! Partitions' folders that somebody removes, or that cannot be read.
+//!
+//! Links that break.
+//!
+//! A leader whose followers do not reach it for a while: it is alone in sync, and what it commits then, if it may, it alone has.
+//!
+//! Who may lead in its place (KIP-966) hangs on `min.insync.replicas`, which the leader and the controller may have from different
+//! files, and on who is still registered. Random faults hardly ever change one of them in the few moments in which it matters.
+//!
+//! [`Ambush`]: something that was said arrives when it is true no more.
+//!
+//! What a follower of an earlier life has said must not count for its successor with an empty disk (KIP-903), and what a leader
+//! asked for before must not be done after what it has asked for since. Random faults hardly ever hit the moment, so this one lies
+//! in wait for it.
+//!
+//! A machine that acts late on what it learns of the metadata, as one that has many logs to open.
+//!
+//! It may sleep through all of another's leadership, and be leader again: what it knew of its followers is void then. Random faults
+//! hardly ever bring that about, so the others are helped to overtake it.
+//!
+//! [`Heir`]: leadership goes to who has what nobody else has, and goes on before anybody has fetched it.
+//!
+//! What such an heir has is not committed, whoever wrote it: who serves it tells what will not have been. Random faults hardly ever
+//! keep it from the others for long enough to be asked for it.
 
+use std::sync::Arc;
+
+use quorum::identity::METADATA_DIR;
+use quorum::image::PartitionImage;
 use quorum::node::Input;
+use sim_disk::data_dir;
+use storage::checkpoint::{self, PartitionName};
+use storage::{Disk, DiskError};
 
-use super::DATA_TOPIC;
-use super::ambush::Ambush;
 use super::event::Event;
 use super::fault::Fault;
+use super::machine::{Machine, Offline, Process};
+use super::message::{Call, Key, Message};
 use super::world::World;
+use super::{DATA_TOPIC, MAX_LAG_MS, Mistake, OFFSETS_TOPIC, SESSION_MS};
+
+/// After so long without a fetch the followers are in sync no more.
+const SHRUNK_MS: u64 = MAX_LAG_MS as u64 + 300;
+
+fn remove_metadata(machine: &Machine) -> Result<(), DiskError> {
+    machine.disk.remove_dir(&data_dir().join(METADATA_DIR))?;
+    machine.disk.sync_dir(&data_dir())
+}
+
+/// Not so when a log could not be opened, or is about to fail: its replica withdraws, whatever is on the disk.
+pub(super) fn can_be_read(machine: &Machine) -> bool {
+    let withdraws = |process: &Process| {
+        process.withdrawing
+            || process.offline.values().any(|of| *of == Offline::Unreadable)
+            || process.partitions.values().any(|hosted| hosted.read_failed.get())
+    };
+    !machine.disk.refuses_reads() && !machine.process.as_ref().is_some_and(withdraws)
+}
+
+/// Partitions of which a checkpoint says that they have durable records.
+fn partitions_with_records(machine: &Machine) -> Vec<PartitionName> {
+    let file = data_dir().join("recovery-point-offset-checkpoint");
+    let points = machine.disk.look(|| checkpoint::read(&machine.disk, &file)).unwrap_or_default();
+    points.into_iter().filter(|(_, offset)| *offset > 0).map(|(name, _)| name).collect()
+}
+
+fn remove_partitions(machine: &Machine, partitions: &[PartitionName]) -> Result<(), DiskError> {
+    for (topic, partition) in partitions {
+        machine.disk.remove_dir(&data_dir().join(format!("{topic}-{partition}")))?;
+    }
+    machine.disk.sync_dir(&data_dir())
+}
+
+/// Nobody fetches from a leader.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Alone {
+    leader: usize,
+    until: u64,
+}
+
+/// What is waited for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Ambush {
+    /// A leader asks the controller to let a follower join.
+    Join,
+    /// A follower says how far it is.
+    Fetch,
+    /// A leader asks the controller to let a follower join, and what it asked arrives once more when that has left again.
+    Echo,
+}
+
+/// Who shall lead the groups, and then who.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Heir {
+    first: usize,
+    second: usize,
+}
 
 impl World {
     /// One fault, and the time of the next.
@@ -151,5 +245,449 @@ impl World {
         let leader = self.controller().unwrap_or(victim);
         let input = if self.random.bool() { Input::Resign } else { Input::Transfer { to } };
         self.hand_in(leader, vec![input])
+    }
+
+    /// Whether all that a machine has is on other disks as well, which can be read and are counted on: the disk that was replaced last is
+    /// known to be, and no broker is about to be unregistered. Only then may its own be lost.
+    pub(super) fn is_spare(&mut self, victim: usize) -> bool {
+        let Some(image) = self.checker.metadata.newest() else { return false };
+        let id = victim as i32;
+        let others_have = |key: Key, of: &PartitionImage| {
+            // One whose folder was removed has not said so yet, perhaps.
+            let has_log = |member: &i32| self.end_at(*member as usize, &key).is_some();
+            of.isr.iter().any(|member| *member != id && has_log(member))
+        };
+        let spare = image.topics().len() > 1
+            && image
+                .topics()
+                .iter()
+                .all(|topic| topic.iter().all(|(index, of)| others_have((topic.id, index), of)));
+        let known = |machine: &Machine| {
+            let broker = image.broker(machine.id as i32);
+            let process = machine.process.as_ref();
+            broker.is_some_and(|broker| {
+                broker.directory_id == machine.directory_id
+                    && machine.unregistered_in != Some(broker.epoch)
+                    && process.is_some_and(|process| process.broker_epoch == broker.epoch)
+            })
+        };
+        let is_whole = |of: &Machine| (!of.replaced && of.unregistered_in.is_none()) || known(of);
+        let leaves = |event: &Event| matches!(event, Event::Unregister(_));
+        let known = !self.events.values().any(leaves)
+            && self.machines.iter().all(|of| is_whole(of) && can_be_read(of));
+        let spare = spare && known && (!self.votes(victim) || self.voters_are_whole());
+        if spare {
+            for of in &mut self.machines {
+                (of.replaced, of.unregistered_in) = (false, None);
+            }
+        }
+        spare
+    }
+
+    /// Where a disk was replaced others fail, too, now and then: the empty one is asked first.
+    pub(super) fn and_others(&mut self, victim: usize) {
+        if self.random.u8(..3) > 0 {
+            return;
+        }
+        for machine in 0..self.machines.len() {
+            let (dies, power) = (self.random.bool(), self.random.bool());
+            if machine != victim && dies && self.machines[machine].process.is_some() {
+                self.die(machine, power);
+            }
+        }
+    }
+
+    /// A machine comes back with an empty disk.
+    pub(super) fn lose_disk(&mut self) {
+        let victim = self.random.usize(..self.machines.len());
+        if self.is_spare(victim) {
+            self.replace_disk(victim, 2_000);
+            self.and_others(victim);
+        }
+    }
+
+    /// A machine goes down and comes back with an empty disk, after `longest` ms at most.
+    pub(super) fn replace_disk(&mut self, victim: usize, longest: u64) {
+        self.say(|| format!("{victim} loses its disk"));
+        self.go_down(victim, false);
+        let mut random = self.random.fork();
+        let of = &mut self.machines[victim];
+        of.new_disk(&mut random);
+        of.replaced = true;
+        self.report.lost_disks += 1;
+        let delay = self.random.u64(1..longest);
+        self.at(delay, Event::Start(victim));
+    }
+
+    /// The power fails everywhere, and one machine has lost its disk. It has no logs to open, so it is up before the others.
+    pub(super) fn lose_power_and_disk(&mut self) {
+        let victim = self.random.usize(..self.machines.len());
+        if !self.is_spare(victim) {
+            return;
+        }
+        self.replace_disk(victim, 50);
+        for machine in (0..self.machines.len()).filter(|machine| *machine != victim) {
+            if self.machines[machine].process.is_some() {
+                self.die(machine, true);
+            }
+            let opens_for = self.random.u64(..3 * SESSION_MS);
+            self.machines[machine].behind_until = self.now() + opens_for;
+        }
+    }
+
+    /// Somebody copies a disk, or puts a copy back: of an earlier life of the broker, or of the same. Whoever may have voted must not
+    /// be given an old disk: it would break its word.
+    pub(super) fn old_disk(&mut self) {
+        if self.plan.machines == self.plan.controllers {
+            return;
+        }
+        let victim = self.random.usize(self.plan.controllers..self.plan.machines);
+        let process = self.machines[victim].process.as_ref();
+        if process.is_none_or(|process| process.broker_epoch < 0) {
+            return;
+        }
+        if self.machines[victim].backup.is_none() {
+            self.say(|| format!("{victim}'s disk is copied"));
+            let disk = &self.machines[victim].disk;
+            let copy = disk.copy(self.random.u64(..));
+            if self.has(Mistake::CopyPassesForOriginal) {
+                copy.pass_for(disk);
+            }
+            self.machines[victim].backup = Some(copy);
+            return;
+        }
+        if !self.is_spare(victim) {
+            return;
+        }
+        let Some(disk) = self.machines[victim].backup.take() else { return };
+        self.say(|| format!("{victim} is given an old disk"));
+        self.go_down(victim, false);
+        let of = &mut self.machines[victim];
+        of.disk = disk;
+        of.ends.clear();
+        of.replaced = true;
+        self.report.old_disks += 1;
+        let delay = self.random.u64(1..2_000);
+        self.at(delay, Event::Start(victim));
+        self.and_others(victim);
+    }
+
+    /// Somebody empties the folder of the metadata of a broker that is down. It must not start: the disk still has the name under
+    /// which it has voted.
+    pub(super) fn empty_folder(&mut self, victim: usize) {
+        if !self.is_spare(victim) {
+            return;
+        }
+        self.say(|| format!("{victim}'s folder of the metadata is emptied"));
+        self.go_down(victim, false);
+        let emptied = remove_metadata(&self.machines[victim]);
+        self.checker.note(emptied.map_err(|e| e.to_string()));
+        let of = &mut self.machines[victim];
+        (of.emptied, of.replaced) = (true, true);
+        let delay = self.random.u64(1..1_000);
+        self.at(delay, Event::Start(victim));
+        self.and_others(victim);
+    }
+
+    pub(super) fn fail_sync(&mut self, victim: usize) {
+        self.say(|| format!("a sync of {victim} fails"));
+        self.machines[victim].disk.fail_syncs(1);
+    }
+
+    pub(super) fn slow_down(&mut self, victim: usize) {
+        self.machines[victim].sync_ms = self.random.u64(30..400);
+        self.at(self.machines[victim].sync_ms * 8, Event::Repaired(victim));
+    }
+
+    pub(super) fn fill_disk(&mut self, victim: usize) {
+        self.say(|| format!("{victim}'s disk is nearly full"));
+        let room = self.random.usize(0..4_000);
+        let disk = &self.machines[victim].disk;
+        disk.set_capacity_bytes(disk.used_bytes() + room);
+        let delay = self.random.u64(200..4_000);
+        self.at(delay, Event::Repaired(victim));
+    }
+
+    pub(super) fn repaired(&mut self, machine: usize) {
+        let sync_ms = self.plan.sync_ms;
+        let of = &mut self.machines[machine];
+        of.sync_ms = sync_ms;
+        of.disk.set_capacity_bytes(usize::MAX);
+        of.disk.fail_reads_in(None);
+        let mut offline = of.process.iter().flat_map(|process| process.offline.values());
+        if offline.any(|of| *of == Offline::Unreadable) {
+            self.die(machine, false);
+        }
+    }
+
+    /// Somebody removes one partition's folder of a broker that is down, or all of them. Those that no checkpoint speaks of stay:
+    /// nobody could know that they were there.
+    pub(super) fn remove_folders(&mut self, victim: usize) {
+        if !self.is_spare(victim) {
+            return;
+        }
+        self.go_down(victim, false);
+        let mut had_records = partitions_with_records(&self.machines[victim]);
+        self.random.shuffle(&mut had_records);
+        if self.random.bool() {
+            had_records.truncate(1);
+        }
+        self.say(|| format!("the folders of {had_records:?} are removed on {victim}"));
+        self.report.removed_folders += had_records.len() as u32;
+        let removed = remove_partitions(&self.machines[victim], &had_records);
+        self.checker.note(removed.map_err(|e| e.to_string()));
+        let image = self.checker.metadata.newest().map(Arc::clone);
+        let of = &mut self.machines[victim];
+        for (topic, partition) in &had_records {
+            let id = image.as_ref().and_then(|image| Some(image.topic(topic)?.id));
+            of.ends.retain(|key, _| Some(key.0) != id || key.1 != *partition);
+        }
+        of.removed.extend(had_records);
+        of.replaced = true;
+        let delay = self.random.u64(1..2_000);
+        self.at(delay, Event::Start(victim));
+        self.and_others(victim);
+    }
+
+    /// A partition's folder cannot be read for a while. If its log could not be opened it waits until somebody starts the broker anew.
+    pub(super) fn fail_reads(&mut self, victim: usize) {
+        if !self.is_spare(victim) {
+            return;
+        }
+        let had_records = partitions_with_records(&self.machines[victim]);
+        let Some((topic, partition)) = self.random.choice(had_records) else { return };
+        if self.random.bool() {
+            self.die(victim, false);
+        }
+        self.say(|| format!("{victim} cannot read {topic}-{partition}"));
+        let folder = data_dir().join(format!("{topic}-{partition}"));
+        self.machines[victim].disk.fail_reads_in(Some(folder));
+        let delay = self.random.u64(200..4_000);
+        self.at(delay, Event::Repaired(victim));
+    }
+
+    /// A group of machines and clients with the victim in it is on its own.
+    pub(super) fn split(&mut self, victim: usize, until: u64) {
+        let all = self.machines.len();
+        let everybody = all + self.clients.len() + 1;
+        let mut group = vec![victim];
+        for _ in 0..self.random.usize(0..=all / 2) {
+            group.push(self.random.usize(..all));
+        }
+        // Clients are on either side.
+        group.extend((all..everybody).filter(|_| self.random.bool()));
+        self.say(|| format!("{group:?} are cut off until {until}"));
+        self.network.split(&group, everybody, until);
+    }
+
+    /// Single links break, one way.
+    pub(super) fn cut_some(&mut self, victim: usize, until: u64) {
+        let deaf = self.random.bool();
+        for other in 0..self.machines.len() + self.clients.len() {
+            if self.random.u8(..3) > 0 {
+                let (from, to) = if deaf { (other, victim) } else { (victim, other) };
+                self.network.cut(from, to, until);
+            }
+        }
+        self.say(|| format!("{victim} is {} until {until}", if deaf { "deaf" } else { "mute" }));
+    }
+
+    /// Two machines hear nothing of one another for so long.
+    pub(super) fn cut_off(&mut self, one: usize, other: usize, ms: u64) {
+        if !self.healed {
+            self.network.cut_both(one, other, self.now() + ms);
+        }
+    }
+
+    /// Followers do not reach a leader. When it is alone somebody raises the minimum, or takes a follower for gone, or does nothing;
+    /// then the leader dies.
+    pub(super) fn leave_alone(&mut self) {
+        let newest = self.checker.metadata.newest();
+        let partition = newest.and_then(|image| image.partition(DATA_TOPIC, 0));
+        let Some((leader, replicas)) = partition.map(|of| (of.leader, of.replicas.to_vec())) else {
+            return;
+        };
+        let Ok(leader) = usize::try_from(leader) else { return };
+        let changed = SHRUNK_MS + self.random.u64(50..500);
+        let dies = match self.random.u8(..3) {
+            0 if self.plan.least_min_isr == 1 => {
+                self.data_minimum(1);
+                self.at(changed, Event::Minimum(self.plan.replication_factor));
+                changed + self.random.u64(20..200)
+            }
+            1 if self.plan.scenario.has(&[Fault::Unregister]) => {
+                let mut replicas = replicas.iter().filter_map(|id| usize::try_from(*id).ok());
+                if let Some(follower) = replicas.find(|id| *id != leader) {
+                    self.at(changed, Event::Leaves(follower));
+                }
+                changed + self.random.u64(1_000..4_000)
+            }
+            _ => changed + self.random.u64(20..700),
+        };
+        self.say(|| format!("nobody fetches from {leader} for {dies} ms; then it dies"));
+        self.alone = Some(Alone { leader, until: self.now() + dies });
+        self.at(dies, Event::Ambushed(leader));
+        self.at(dies + SESSION_MS + 500, Event::AnyLeader);
+    }
+
+    /// Whether a message is a follower's fetch that does not reach its leader.
+    pub(super) fn is_left_out(&self, to: usize, message: &Message) -> bool {
+        let waits = |alone: Alone| alone.leader == to && self.now() < alone.until;
+        matches!(message, Message::Fetch { .. }) && !self.healed && self.alone.is_some_and(waits)
+    }
+
+    /// Lies in wait for one of the moments.
+    pub(super) fn lie_in_wait(&mut self) {
+        self.ambush = Some(if self.random.bool() { Ambush::Join } else { Ambush::Fetch });
+    }
+
+    /// Whether the message is the one that was waited for. It arrives late then: after the follower has come back with an
+    /// empty disk, which cannot fetch yet; and the leader may not live much longer.
+    pub(super) fn springs(&mut self, from: usize, to: usize, message: &Message) -> bool {
+        let Some(ambush) = self.ambush else { return false };
+        if ambush == Ambush::Echo {
+            self.echoes(from, to, message);
+            return false;
+        }
+        let (victim, leader) = match (ambush, message) {
+            (Ambush::Join, Message::Call { call: Call::Alter { .. }, .. }) => {
+                (self.joining(from, message), from)
+            }
+            (Ambush::Fetch, Message::Fetch { parts, .. }) => {
+                let has_some = parts.iter().any(|(_, position)| position.offset > 0);
+                (has_some.then_some(from), to)
+            }
+            _ => return false,
+        };
+        let Some(victim) = victim.filter(|victim| *victim != leader) else { return false };
+        if self.healed || self.machines[victim].process.is_none() || !self.is_spare(victim) {
+            return false;
+        }
+        self.ambush = None;
+        // The empty disk is registered once the session of its predecessor has ended; a leader proposes anew before long.
+        let delay = match ambush {
+            Ambush::Join => self.random.u64(SESSION_MS..SESSION_MS + 450),
+            Ambush::Fetch | Ambush::Echo => self.random.u64(SESSION_MS + 200..SESSION_MS + 2_000),
+        };
+        self.say(|| format!("{ambush:?} of {victim} at {leader} arrives in {delay} ms"));
+        self.at(delay, Event::Arrives { from, to, message: message.clone() });
+        self.replace_disk(victim, 60);
+        let until = self.now() + delay + self.random.u64(50..600);
+        self.network.cut(victim, leader, until);
+        if self.random.bool() {
+            let delay = delay + self.random.u64(5..300);
+            self.at(delay, Event::Ambushed(leader));
+        }
+        true
+    }
+
+    /// Has a copy of the message arrive late, if it is the one that was waited for: the follower hears nothing meanwhile, is in
+    /// sync no more, and is asked to lead.
+    fn echoes(&mut self, leader: usize, to: usize, message: &Message) {
+        let Some(joins) = self.joining(leader, message).filter(|_| !self.healed) else { return };
+        self.ambush = None;
+        // It joins; then it takes as long as a follower may lag until the leader sees that it is gone.
+        let (joined, lag) = (self.random.u64(30..150), MAX_LAG_MS as u64);
+        let delay = joined + self.random.u64(lag + 100..2 * lag + 500);
+        self.say(|| format!("that {joins} is in sync with {leader} is heard again in {delay} ms"));
+        self.at(joined, Event::Cut(leader, joins, delay + 100));
+        self.at(delay, Event::Arrives { from: leader, to, message: message.clone() });
+        let elected = delay + self.random.u64(5..60);
+        self.at(elected, Event::Drain(self.all_but(joins)));
+    }
+
+    /// A broker that a leader wants to be in sync, and which was not.
+    fn joining(&self, leader: usize, message: &Message) -> Option<usize> {
+        let Message::Call { call: Call::Alter { changes, .. }, .. } = message else { return None };
+        let image = &self.machines[leader].process.as_ref()?.applied;
+        let added = changes.iter().find_map(|change| {
+            let topic = image.topic_by_id(&change.topic_id)?;
+            let known = topic.partitions.get(usize::try_from(change.partition).ok()?)?;
+            let joins = |of: &&(i32, i64)| !known.isr.contains(&of.0);
+            change.isr.iter().find(joins).map(|of| of.0)
+        });
+        added.and_then(|id| usize::try_from(id).ok()).filter(|id| *id < self.machines.len())
+    }
+
+    /// From now on it acts on no metadata for a while.
+    pub(super) fn fall_behind(&mut self, victim: usize) {
+        let overtaken = self.random.bool();
+        let victim = self.data_leader().filter(|_| overtaken).unwrap_or(victim);
+        // Whoever overtakes it and dies is fenced at the end of a session, and it leads again.
+        let least = if overtaken { SESSION_MS + 1_000 } else { 100 };
+        let behind = self.random.u64(least..4_500);
+        let until = self.now() + behind;
+        self.say(|| format!("{victim} acts on no metadata until {until}"));
+        self.machines[victim].behind_until = until;
+        if !overtaken {
+            return;
+        }
+        // Who leads next may not have all that the victim has.
+        let next = self.random.usize(..self.machines.len());
+        self.network.cut(victim, next, self.now() + 400);
+        let taken = self.random.u64(20..350);
+        self.at(taken, Event::Drain(vec![victim as i32]));
+        let given_back = taken + self.random.u64(20..500);
+        self.at(given_back, Event::OvertakerDies(victim));
+        // Before its followers have fetched anything from it again, or after.
+        let end = behind + self.random.u64(1..100);
+        self.at(end, Event::Ambushed(victim));
+    }
+
+    /// Who leads in its place is gone again.
+    pub(super) fn overtaker_dies(&mut self, victim: usize) {
+        if let Some(leader) = self.data_leader().filter(|leader| *leader != victim) {
+            self.ambushed(leader);
+        }
+    }
+
+    /// The leader of the first partition of the data.
+    fn data_leader(&self) -> Option<usize> {
+        let leader = self.checker.metadata.newest()?.partition(DATA_TOPIC, 0)?.leader;
+        usize::try_from(leader).ok()
+    }
+
+    /// It dies, at the wrong moment.
+    pub(super) fn ambushed(&mut self, machine: usize) {
+        let runs = !self.healed && self.machines[machine].process.is_some();
+        if runs && (!self.plan.one_at_a_time() || self.is_spare(machine)) {
+            self.die(machine, false);
+        }
+    }
+
+    /// The coordinator's leadership goes to a replica that has more than the third.
+    pub(super) fn bequeath(&mut self) {
+        let isr = self.checker.metadata.newest().and_then(|image| {
+            let of = image.partition(OFFSETS_TOPIC, 0)?;
+            let others = of.isr.iter().filter(|id| **id != of.leader);
+            let others: Vec<usize> = others.filter_map(|id| usize::try_from(*id).ok()).collect();
+            Some((usize::try_from(of.leader).ok()?, others))
+        });
+        let Some((leader, mut others)) = isr else { return };
+        self.random.shuffle(&mut others);
+        let [first, second, ..] = others[..] else { return };
+        // For so long what is written reaches the first alone. Who hears nothing for longer is in sync no more.
+        let alone = self.random.u64(20..MAX_LAG_MS as u64 / 2);
+        self.say(|| format!("{first} shall inherit from {leader}, and {second} from {first}"));
+        self.network.cut_both(leader, second, self.now() + alone + 200);
+        self.heir = Some(Heir { first, second });
+        self.at(alone, Event::Drain(self.all_but(first)));
+    }
+
+    /// The heir leads: it is alone with what it has, clients ask it, and it leads no longer.
+    pub(super) fn inherits(&mut self, machine: usize, key: Key) {
+        let Some(Heir { first, second }) = self.heir.filter(|heir| heir.first == machine) else {
+            return;
+        };
+        let hosted = self.machines[first].process.as_ref().and_then(|of| of.partitions.get(&key));
+        if self.healed || !hosted.is_some_and(|hosted| hosted.is_offsets()) {
+            return;
+        }
+        self.heir = None;
+        let leads = self.random.u64(50..MAX_LAG_MS as u64);
+        for other in (0..self.machines.len()).filter(|other| *other != first) {
+            self.network.cut_both(first, other, self.now() + leads + 200);
+        }
+        self.at(leads, Event::Drain(self.all_but(second)));
     }
 }

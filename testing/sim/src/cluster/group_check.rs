@@ -1,12 +1,29 @@
 //! [`GroupChecker`]: what members of groups must never see.
+//!
+//! [`Owners`]: who has which partition in groups with the new protocol.
+//!
+//! [`Positions`]: what groups are told of their offsets never goes back behind what was acknowledged.
+//!
+//! [`Expiries`]: an offset is forgotten when it has been committed, and its group empty, for long enough, or its topic is gone.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use protocol::Str;
+use bytes::Bytes;
+use groups::record::Entry;
+use protocol::messages::{
+    ConsumerGroupHeartbeatResponse, ConsumerGroupMemberMetadataKey as MemberKey,
+    ConsumerGroupMetadataKey as GroupKey, StreamsGroupMemberMetadataKey,
+};
+use protocol::{Decoder, Message, Str, Uuid};
 
-use super::coordinator::Offset;
-use super::owner_check::Owners;
-use super::position_check::Positions;
+use super::client::{Kind, topic_of};
+use super::coordinator::{Offset, group_name};
+use super::hosted::Taken;
+use super::message::Key;
+use super::world::World;
+
+/// `offsets.retention.minutes`, in milliseconds.
+pub(super) const RETENTION_MS: i64 = 400;
 
 /// A generation, as its members have been told of it.
 #[derive(Debug, Default)]
@@ -93,5 +110,241 @@ impl GroupChecker {
                 "group {group} has had generation {newer}, and an offset of generation {generation} was taken after that"
             ))
         })
+    }
+}
+
+/// What members were told that they have.
+#[derive(Debug, Default)]
+pub(super) struct Owners {
+    /// By group, epoch and partition.
+    told: BTreeMap<(usize, i32, Key), Str>,
+    /// By group and partition: when clients got it, in order.
+    got: BTreeMap<(usize, Key), Vec<(u64, usize)>>,
+    /// By group and partition: until when it waits for a static member that is away, and for which client.
+    kept: BTreeMap<(usize, Key), (u64, usize)>,
+    /// How often a partition went to another member.
+    pub(super) moves: u32,
+}
+
+impl Owners {
+    /// A member has partitions in an epoch, and nobody else has them in it.
+    pub(super) fn has(
+        &mut self,
+        (group, epoch): (usize, i32),
+        member: &Str,
+        partitions: &BTreeSet<Key>,
+    ) -> Result<(), String> {
+        for key in partitions {
+            let owner = self.told.entry((group, epoch, *key)).or_insert_with(|| member.clone());
+            if owner != member {
+                return Err(format!(
+                    "epoch {epoch} of group {group}: {owner} and {member} have partition {} of {}",
+                    key.1, key.0
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// A static member is away, and told so: its partitions wait for it at least until then.
+    pub(super) fn keep(&mut self, until: u64, group: usize, client: usize, of: &BTreeSet<Key>) {
+        self.kept.extend(of.iter().map(|key| ((group, *key), (until, client))));
+    }
+
+    /// It comes back.
+    pub(super) fn is_back(&mut self, client: usize) {
+        self.kept.retain(|_, (_, of)| *of != client);
+    }
+
+    /// A client gets partitions.
+    pub(super) fn got(
+        &mut self,
+        now: u64,
+        group: usize,
+        client: usize,
+        partitions: &[Key],
+    ) -> Result<(), String> {
+        for key in partitions {
+            if let Some((until, other)) = self.kept.get(&(group, *key))
+                && now < *until
+            {
+                return Err(format!(
+                    "client {client} of group {group} gets partition {}, which is kept for {other} until {until}",
+                    key.1
+                ));
+            }
+            let owners = self.got.entry((group, *key)).or_default();
+            self.moves += u32::from(owners.last().is_some_and(|(_, last)| *last != client));
+            owners.push((now, client));
+        }
+        Ok(())
+    }
+
+    /// An offset is committed that a coordinator took at a time: not from a client that had lost the partition to another before.
+    pub(super) fn commits(&self, taken: &Taken) -> Result<(), String> {
+        let Some(owners) = self.got.get(&(taken.group, taken.key)) else { return Ok(()) };
+        match owners.iter().rfind(|(at, _)| *at < taken.at) {
+            Some((at, owner)) if *owner != taken.client => Err(format!(
+                "client {owner} of group {} has had partition {} since {at}, and an offset of client {} was taken after that",
+                taken.group, taken.key.1, taken.client
+            )),
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Where the newest acknowledged offsets are in the log of groups.
+#[derive(Debug, Default)]
+pub(super) struct Positions {
+    /// By group and partition, then by the epoch of the coordinator that acknowledged it.
+    acknowledged: BTreeMap<(usize, Key), BTreeMap<i32, i64>>,
+}
+
+impl Positions {
+    /// An offset is acknowledged by the coordinator of this epoch.
+    pub(super) fn acknowledge(&mut self, epoch: i32, taken: &Taken) {
+        let of = self.acknowledged.entry((taken.group, taken.key)).or_default();
+        let newest = of.entry(epoch).or_insert(taken.log_offset);
+        *newest = taken.log_offset.max(*newest);
+    }
+
+    /// The coordinator of this epoch tells a group the offset that stands at this place of the log.
+    fn told(&self, epoch: i32, (group, key): (usize, Key), place: i64) -> Result<(), String> {
+        let known = self.acknowledged.get(&(group, key));
+        let newest = known.and_then(|of| of.range(..=epoch).map(|(_, place)| *place).max());
+        match newest {
+            Some(newest) if newest > place => Err(format!(
+                "group {group} is told its offset of partition {} at {place}, and the one at {newest} was acknowledged",
+                key.1
+            )),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl World {
+    /// A coordinator is about to give a member partitions: no other member of the group has any of them still.
+    pub(super) fn partitions_are_given(
+        &mut self,
+        machine: usize,
+        key: Key,
+        (to, id): (usize, u64),
+        answer: &ConsumerGroupHeartbeatResponse,
+    ) {
+        let (Some(assignment), Some(client)) =
+            (&answer.assignment, to.checked_sub(self.machines.len()))
+        else {
+            return;
+        };
+        let Kind::Subscriber(member) = &self.clients[client].kind else { return };
+        let topics = assignment.topic_partitions.iter();
+        let given: BTreeSet<Key> =
+            topics.flat_map(|of| of.partitions.iter().map(|p| (of.topic_id, *p))).collect();
+        let Some(process) = &self.machines[machine].process else { return };
+        let hosted = process.partitions.get(&key);
+        let Some(of) = hosted.and_then(|hosted| hosted.coordinator.as_ref()) else { return };
+        let name = group_name(member.group);
+        // One that others have succeeded knows of nobody who has come since.
+        if !self.checker.is_newest(&key, of.epoch) {
+            return;
+        }
+        let consumers = of.groups.cell(&name).and_then(|cell| cell.consumer_group());
+        let streams = of.groups.describe_streams(&name).members;
+        let is_member = |id: &Str| {
+            consumers.is_some_and(|group| group.members.contains_key(id))
+                || streams.iter().any(|member| member.member_id == *id)
+        };
+        let others = self.clients.iter().enumerate().filter(|(number, _)| *number != client);
+        let mut both = others.filter_map(|(number, other)| match &other.kind {
+            Kind::Subscriber(other)
+                if other.group == member.group && is_member(&other.id()) && !other.goes() =>
+            {
+                Some((number, other.owned.intersection(&given).next()?.1))
+            }
+            _ => None,
+        });
+        if let Some((other, partition)) = both.next().filter(|_| member.awaits(id)) {
+            self.checker.note(Err(format!(
+                "client {client} of group {name} is given partition {partition}, and client {other} has it still"
+            )));
+        }
+    }
+
+    /// A coordinator is about to tell a group its offsets.
+    pub(super) fn positions_are_told(&mut self, machine: usize, coordinator: &Key, group: usize) {
+        let Some(process) = &self.machines[machine].process else { return };
+        let hosted = process.partitions.get(coordinator);
+        let Some(of) = hosted.and_then(|hosted| hosted.coordinator.as_ref()) else { return };
+        let mut checked = Ok(());
+        for lane in 0..self.plan.lanes() {
+            let Some(topic_id) = topic_of(&process.applied, &self.plan, lane) else { continue };
+            let (topic, index) = self.plan.lane(lane);
+            let told = of.groups.offset(&group_name(group), (topic, Some(&topic_id)), index);
+            // One that has expired is none.
+            if let Some(told) = told {
+                let key = (group, (topic_id, index));
+                let positions = &self.checker.groups.positions;
+                checked = checked.and_then(|()| positions.told(of.epoch, key, told.log_offset));
+            }
+        }
+        self.checker.note(checked);
+    }
+}
+
+/// What the records of a partition of `__consumer_offsets` say about when offsets were forgotten.
+#[derive(Debug, Default)]
+pub(super) struct Expiries {
+    /// By group, topic and partition: when it was committed last, and for which topic.
+    newest: BTreeMap<(Str, Str, i32), (i64, Uuid)>,
+    /// When there was something to say about a member, by group: of those with the new protocol.
+    members: BTreeMap<Str, i64>,
+    /// Those that went too early, unless their topic was deleted.
+    early: Vec<(Uuid, String)>,
+}
+
+impl Expiries {
+    /// Takes the next record, which was written at this time of its coordinator's clock.
+    pub(super) fn take(&mut self, entry: &Entry, written_ms: i64) {
+        let Entry::Offset { group, topic, partition, committed } = entry else { return };
+        let key = (group.clone(), topic.clone(), *partition);
+        if let Some(committed) = committed {
+            self.newest.insert(key, (committed.commit_ms, committed.topic_id));
+            return;
+        }
+        let Some((commit_ms, topic_id)) = self.newest.remove(&key) else { return };
+        let member_ms = self.members.get(group).copied().unwrap_or(commit_ms);
+        let age = written_ms - commit_ms.max(member_ms);
+        if age < RETENTION_MS {
+            let what = format!(
+                "the offset of group {group} for {partition} of {topic} is forgotten {age} ms after it was committed, or the group had a member"
+            );
+            self.early.push((topic_id, what));
+        }
+    }
+
+    /// Takes note of a record about a member. The offsets of its group stay as long as it has one, and then for the whole time again.
+    pub(super) fn see_member(&mut self, key: &Bytes, is_tombstone: bool, written_ms: i64) {
+        let mut decoder = Decoder::new(key.clone());
+        match decoder.i16() {
+            // Both kinds of groups have the same fields in these keys.
+            Ok(MemberKey::RECORD_TYPE | StreamsGroupMemberMetadataKey::RECORD_TYPE) => {
+                if let Ok(member) = MemberKey::decode(&mut decoder, 0) {
+                    self.members.insert(member.group_id, written_ms);
+                }
+            }
+            // It goes on as a classic group, whose members have no records of their own.
+            Ok(GroupKey::RECORD_TYPE) if is_tombstone => {
+                if let Ok(group) = GroupKey::decode(&mut decoder, 0) {
+                    self.members.remove(&group.group_id);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Whether all that was forgotten had expired, or was of a topic that does not exist any more.
+    pub(super) fn check(&self, exists: impl Fn(&Uuid) -> bool) -> Result<(), String> {
+        let early = self.early.iter().find(|(topic_id, _)| exists(topic_id));
+        early.map_or(Ok(()), |(_, what)| Err(what.clone()))
     }
 }

@@ -1,14 +1,52 @@
 //! The offsets of groups: committed and read, as `broker::group::offsets` does around [`groups::Coordinator`].
+//!
+//! Offsets that are forgotten: they have expired, or their topics are deleted. As `broker::group` does it around [`groups::Coordinator`].
+//!
+//! A coordinator whose log cannot be committed to its end: what lies before can be read, as `broker::group::load` has it.
+//!
+//! The offsets that groups commit in transactions, as `broker::group::transactional` deals with them.
 
-use groups::coordinator::{CommitPartition, Committer};
+use std::sync::Arc;
+
+use groups::coordinator::{CommitPartition, Committer, Output, Write};
+use groups::offsets::{Expiry, Subscribed};
+use groups::record::{self, KeyValue};
+use groups::{Now, TransactionalProducer};
+use protocol::records::{BatchBuilder, Compression};
 use protocol::{ErrorCode, Str, Uuid};
+use storage::producers::Verification;
+use transactions::TopicPartition;
 
-use super::Mistake;
 use super::client::topic_of;
-use super::coordinator::{Coordinator, group_name};
+use super::coordinator::{Coordinator, Groups, group_name};
+use super::group_check::RETENTION_MS;
+use super::hosted::{Appended, Check, Taken, Waited};
 use super::message::{GroupAnswer, GroupOffsets, Key};
-use super::waits::Taken;
+use super::transaction_message::Within;
+use super::transaction_partitions::Wanted;
 use super::world::World;
+use super::{COMMIT_MS, Mistake};
+
+/// `offsets.retention.check.interval.ms`.
+const SWEEP_MS: u64 = 250;
+
+/// A mistake on purpose: newer offsets that wait for their replicas do not count.
+fn expired_of_committed(groups: &Groups, now: Now) -> Vec<KeyValue> {
+    let expiry = Expiry {
+        now_ms: now.wall_ms,
+        retention_ms: RETENTION_MS,
+        empty_since_ms: None,
+        subscribed: Subscribed::None,
+    };
+    let expired = |cell: &groups::Cell| {
+        let (id, expired) = (cell.group.id(), cell.offsets.expired(expiry));
+        expired
+            .into_iter()
+            .map(|(topic, p)| record::offset_record(id, &topic, p, None))
+            .collect::<Vec<_>>()
+    };
+    groups.cells().flat_map(expired).flatten().collect()
+}
 
 impl World {
     /// As `broker::group::operations` tells them: what was committed for a topic of before is not this one's.
@@ -133,5 +171,193 @@ impl World {
         };
         let outputs = groups.commit(&committer, &[partition], who, now);
         self.carry_out(machine, key, outputs, Some(taken));
+    }
+
+    /// Offsets of deleted topics go, as `broker::group` has it when it sees a new image.
+    pub(super) fn forget_offsets(&mut self, machine: usize, deleted: &[(Str, Uuid)]) {
+        let Some(process) = self.process(machine) else { return };
+        let mut tombstones = Vec::new();
+        for (key, hosted) in &mut process.partitions {
+            if let Some(coordinator) = hosted.coordinator.as_mut().filter(|of| of.loaded) {
+                let of = coordinator.groups.of_deleted(deleted).unwrap_or_default();
+                tombstones.push((*key, of));
+            }
+        }
+        for (key, tombstones) in tombstones {
+            self.write_tombstones(machine, key, tombstones);
+        }
+    }
+
+    /// Offsets expire, as `broker::group` looks for them now and then; not after everything is healed, so that the end is quiet.
+    pub(super) fn sweep_offsets(&mut self, machine: usize, key: Key) {
+        let (now, hasty) = (self.group_now(machine), self.has(Mistake::ExpiresByWhatIsCommitted));
+        // The members of an app do not say which topics they read.
+        let keeps_all = self.healed || !self.plan.app_topics.is_empty();
+        let Some(process) = self.process(machine) else { return };
+        let applied = Arc::clone(&process.applied);
+        let Some(coordinator) = self.coordinator(machine, &key) else { return };
+        if keeps_all || now.monotonic_ms < coordinator.sweep_at {
+            return;
+        }
+        coordinator.sweep_at = now.monotonic_ms + SWEEP_MS;
+        let expired = match hasty {
+            true => expired_of_committed(&coordinator.groups, now),
+            false => coordinator.groups.expired(now, RETENTION_MS).unwrap_or_default(),
+        };
+        // A group that is forgotten counts its generations anew, which the checks would take for two groups of one name.
+        let offsets = expired.into_iter().filter(|(key, _)| {
+            // Transactional producers count on theirs.
+            matches!(record::decode(key, None, 0), Ok(record::Entry::Offset { group, .. }) if group.starts_with('g'))
+        });
+        self.write_tombstones(machine, key, offsets.collect());
+        let exists = |id: &Uuid| applied.topic_by_id(id).is_some();
+        let Some(coordinator) = self.coordinator(machine, &key) else { return };
+        let missing = coordinator.groups.of_missing(exists).unwrap_or_default();
+        self.write_tombstones(machine, key, missing);
+    }
+
+    /// Nobody waits for them: the next sweep finds again what could not be written. One by one, as segments are small here.
+    fn write_tombstones(&mut self, machine: usize, key: Key, mut tombstones: Vec<KeyValue>) {
+        // The groups are in no order.
+        tombstones.sort();
+        for tombstone in tombstones {
+            let Some(coordinator) = self.coordinator(machine, &key) else { return };
+            let outputs = coordinator.groups.forget(vec![tombstone]);
+            self.carry_out(machine, key, outputs, None);
+        }
+    }
+
+    /// After `offsets.commit.timeout.ms` without enough replicas in sync, what is committed is shown.
+    pub(super) fn show_committed(&mut self, machine: usize, key: Key) -> Result<(), String> {
+        let now = self.group_now(machine);
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        let image = Arc::clone(&process.applied);
+        let Some(hosted) = process.partitions.get_mut(&key) else { return Ok(()) };
+        let Some(coordinator) = &hosted.coordinator else { return Ok(()) };
+        let since = coordinator.since.unwrap_or(now.monotonic_ms);
+        if coordinator.read_only || now.monotonic_ms < since + COMMIT_MS {
+            if let Some(coordinator) = &mut hosted.coordinator {
+                coordinator.since = Some(since);
+            }
+            return Ok(());
+        }
+        let log = hosted.replica.log();
+        // A disk that stops is met again by whoever needs it more.
+        let Ok(batches) = hosted.batches(log.start_offset(), log.end_offset()) else {
+            return Ok(());
+        };
+        let committed_end = hosted.replica.high_watermark().offset;
+        let Some(coordinator) = &mut hosted.coordinator else { return Ok(()) };
+        coordinator.show(&batches, committed_end, now, &image)
+    }
+
+    /// Whether a coordinator that changes nothing can say what a group has committed: all that its predecessors may have answered.
+    pub(super) fn shows_offsets(&mut self, machine: usize, key: &Key, group: usize) -> bool {
+        let stale = self.has(Mistake::ShowsOldOffsets);
+        let Some(process) = &mut self.machines[machine].process else { return false };
+        let Some(hosted) = process.partitions.get_mut(key) else { return false };
+        let Some(coordinator) = hosted.coordinator.as_mut().filter(|of| of.read_only) else {
+            return false;
+        };
+        let shows = stale || coordinator.is_certain(group);
+        if shows {
+            coordinator.answers_for = Some(group);
+            let epoch = coordinator.epoch;
+            let knows = self.checker.coordinator_loaded(*key, epoch, coordinator);
+            coordinator.answers_for = None;
+            self.checker.note(knows);
+        }
+        shows
+    }
+
+    /// Commits offsets within a transaction.
+    pub(super) fn commit_within(
+        &mut self,
+        machine: usize,
+        who: (usize, u64),
+        key: Key,
+        (within, shown): (&Within, Option<Verification>),
+        offsets: &GroupOffsets,
+    ) {
+        let now = self.group_now(machine);
+        let wanted = Wanted::Offsets(offsets.clone());
+        if let Err(error) = self.coordinates(machine, &key) {
+            return self.refuse(machine, who, &wanted, error);
+        }
+        let Some((committer, partitions)) = self.commit_request(machine, offsets) else {
+            return self.refuse(machine, who, &wanted, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+        };
+        let producer =
+            TransactionalProducer { id: within.producer.id, epoch: within.producer.epoch };
+        let at_once = self.has(Mistake::TransactionalOffsetsAtOnce);
+        let Some(coordinator) = self.coordinator(machine, &key) else { return };
+        let epoch = coordinator.epoch;
+        if at_once {
+            let outputs = coordinator.groups.commit(&committer, &partitions, who, now);
+            return self.carry_out(machine, key, outputs, None);
+        }
+        let outputs = coordinator.groups.commit_within(producer, &committer, &partitions, who, now);
+        for output in outputs {
+            let Output::Append(write) = output else {
+                self.carry_out(machine, key, vec![output], None);
+                continue;
+            };
+            let appended = self.append_offsets(machine, key, &write, shown);
+            let base = appended.as_ref().map(Appended::base).map_err(|code| groups::refusal(*code));
+            let Some(coordinator) = self.coordinator(machine, &key) else { return };
+            let outputs = coordinator.groups.appended(&write, base, now);
+            self.carry_out(machine, key, outputs, None);
+            if let Ok(appended) = appended {
+                let what = Waited::Group { epoch, write: write.id, commit: None };
+                self.wait(machine, key, (machine, 0), what, appended);
+            }
+        }
+    }
+
+    fn append_offsets(
+        &mut self,
+        machine: usize,
+        key: Key,
+        write: &Write,
+        shown: Option<Verification>,
+    ) -> Result<Appended, ErrorCode> {
+        let (_, wall) = self.clocks(machine);
+        let mut batch = BatchBuilder::new(Compression::None);
+        for (key, value) in &write.records {
+            let appended = batch.append(wall, Some(key), value.as_deref(), &[]);
+            appended.map_err(|_| ErrorCode::INVALID_REQUEST)?;
+        }
+        if let Some(producer) = write.producer {
+            batch.set_producer(producer.id, producer.epoch, 0);
+            batch.set_transactional(true);
+        }
+        let batch = batch.build().map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)?;
+        self.append_checked(machine, key, &batch, Check::Coordinator(shown))
+    }
+
+    /// What a group has committed for a partition. A coordinator that is cut off may not know yet that another has
+    /// succeeded it, and gives old offsets, as in Kafka: nobody is given these here, because producers could not go on from them.
+    pub(super) fn stable_offset(
+        &mut self,
+        machine: usize,
+        key: Key,
+        group: &Str,
+        (topic, index): &TopicPartition,
+    ) -> Result<i64, ErrorCode> {
+        self.coordinates(machine, &key)?;
+        let hasty = self.has(Mistake::UnstableOffsetsTold);
+        let process = self.process(machine).ok_or(ErrorCode::NOT_COORDINATOR)?;
+        let topic_id = process.applied.topic(topic).map(|topic| topic.id);
+        let coordinator = self.coordinator(machine, &key).ok_or(ErrorCode::NOT_COORDINATOR)?;
+        let epoch = coordinator.epoch;
+        if !self.checker.is_newest(&key, epoch) {
+            return Err(ErrorCode::NOT_COORDINATOR);
+        }
+        let coordinator = self.coordinator(machine, &key).ok_or(ErrorCode::NOT_COORDINATOR)?;
+        if coordinator.groups.unstable(group).contains(&(topic.as_str(), *index)) && !hasty {
+            return Err(ErrorCode::UNSTABLE_OFFSET_COMMIT);
+        }
+        let committed = coordinator.groups.offset(group, (topic, topic_id.as_ref()), *index);
+        Ok(committed.map_or(-1, |committed| committed.offset))
     }
 }

@@ -1,19 +1,28 @@
 //! [`Hosted`]: a partition's replica in a process, and who waits for it.
+//!
+//! What is read of a replica's log.
+//!
+//! Who waits until records are committed.
 
 use std::cell::Cell;
 
-use bytes::Bytes;
-use protocol::ErrorCode;
-use protocol::records::{Batch, BatchHeader, TransactionMarker};
-use replica::Replica;
+use bytes::{Bytes, BytesMut};
+use groups::coordinator::WriteId;
+use groups::record::KeyValue;
+use protocol::records::{
+    Batch, BatchBuilder, BatchHeader, Compression, TransactionMarker, batches,
+};
+use protocol::{ErrorCode, Segment};
 use replica::throttle::Marks;
-use storage::log::{AppendError, Compacted, FlushPlan};
+use replica::{ReadRange, Replica};
+use storage::log::{AppendError, Compacted, FlushPlan, Read, ReadError};
 use storage::producers::{MarkerError, SequenceCheck, SequenceError, Verification};
-use storage::{WriteGate, Writes};
+use storage::{DiskFailure, WriteGate, Writes};
+use transactions::Producer;
 
 use super::coordinator::Coordinator;
+use super::message::Key;
 use super::transaction_coordinator::Transactions;
-use super::waits::CommitWait;
 
 /// A partition in a process.
 #[derive(Debug)]
@@ -66,6 +75,18 @@ impl Appended {
     pub(super) fn base(&self) -> i64 {
         let (Appended::New { base, .. } | Appended::Duplicate { base, .. }) = self;
         *base
+    }
+}
+
+/// What a producer is told whose batch must not be appended.
+pub(super) fn refusal(error: SequenceError) -> ErrorCode {
+    match error {
+        SequenceError::OldEpoch { .. } => ErrorCode::INVALID_PRODUCER_EPOCH,
+        SequenceError::OutOfOrder { .. } => ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
+        SequenceError::NoSequence { .. } => ErrorCode::INVALID_RECORD,
+        SequenceError::NoTransaction { .. } | SequenceError::OutsideTransaction { .. } => {
+            ErrorCode::INVALID_TXN_STATE
+        }
     }
 }
 
@@ -154,16 +175,138 @@ impl Hosted {
             }
         }
     }
+
+    /// As [`Hosted::read`], for others: a failure is remembered.
+    pub(super) fn serve_read(
+        &self,
+        offset: i64,
+        max_bytes: usize,
+        committed: bool,
+    ) -> Result<Bytes, ErrorCode> {
+        self.served(self.read(offset, max_bytes, committed))
+    }
+
+    /// Likewise of those whose transactions have ended.
+    pub(super) fn serve_read_stable(
+        &self,
+        offset: i64,
+        max_bytes: usize,
+    ) -> Result<Bytes, ErrorCode> {
+        let range = ReadRange { offset, max_bytes, min_one: true };
+        self.served(self.replica.read_stable(&range).and_then(bytes))
+    }
+
+    fn served(&self, read: Result<Bytes, ReadError>) -> Result<Bytes, ErrorCode> {
+        read.map_err(|error| {
+            let failed = matches!(&error, ReadError::Disk(e) if e.failure == DiskFailure::Failed);
+            self.read_failed.set(self.read_failed.get() || failed);
+            ErrorCode::KAFKA_STORAGE_ERROR
+        })
+    }
+
+    /// Whole batches from `offset` on, up to the end or to what is committed.
+    pub(super) fn read(
+        &self,
+        offset: i64,
+        max_bytes: usize,
+        committed: bool,
+    ) -> Result<Bytes, ReadError> {
+        let range = ReadRange { offset, max_bytes, min_one: true };
+        let read = if committed {
+            self.replica.read_committed(&range)?
+        } else {
+            self.replica.read_all(&range)?
+        };
+        bytes(read)
+    }
+
+    /// All whole batches in `[from, to)`.
+    pub(super) fn batches(&self, from: i64, to: i64) -> Result<Vec<Batch>, String> {
+        let mut found = Vec::new();
+        let mut offset = from;
+        while offset < to {
+            let bytes = self.read(offset, 8_000, false).map_err(|e| e.to_string())?;
+            let before = offset;
+            for batch in batches(bytes) {
+                let Ok(batch) = batch else { break };
+                let header = batch.header();
+                if header.base_offset >= to {
+                    return Ok(found);
+                }
+                if header.next_offset() > offset {
+                    offset = header.next_offset();
+                    found.push(batch);
+                }
+            }
+            if offset == before {
+                return Err(format!("nothing can be read at {offset}, before {to}"));
+            }
+        }
+        Ok(found)
+    }
 }
 
-/// What a producer is told whose batch must not be appended.
-pub(super) fn refusal(error: SequenceError) -> ErrorCode {
-    match error {
-        SequenceError::OldEpoch { .. } => ErrorCode::INVALID_PRODUCER_EPOCH,
-        SequenceError::OutOfOrder { .. } => ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
-        SequenceError::NoSequence { .. } => ErrorCode::INVALID_RECORD,
-        SequenceError::NoTransaction { .. } | SequenceError::OutsideTransaction { .. } => {
-            ErrorCode::INVALID_TXN_STATE
+fn bytes(read: Read) -> Result<Bytes, ReadError> {
+    let slice = match read {
+        Read::Empty => return Ok(Bytes::new()),
+        Read::Memory(slice) => slice,
+        Read::Cold(cold) => match cold.run(false)? {
+            Some(slice) => slice,
+            None => return Ok(Bytes::new()),
+        },
+    };
+    let mut out = BytesMut::new();
+    for piece in &slice.segments {
+        if let Segment::Bytes(bytes) = piece {
+            out.extend_from_slice(bytes);
         }
     }
+    Ok(out.freeze())
+}
+
+/// A batch without a producer.
+pub(super) fn record_batch(wall_ms: i64, records: &[KeyValue]) -> Option<Bytes> {
+    let mut builder = BatchBuilder::new(Compression::None);
+    for (key, value) in records {
+        builder.append(wall_ms, Some(key), value.as_deref(), &[]).ok()?;
+    }
+    builder.build().ok()
+}
+
+/// Who is told when records are committed.
+#[derive(Debug, Clone)]
+pub(super) struct CommitWait {
+    pub(super) from: usize,
+    pub(super) id: u64,
+    pub(super) base: i64,
+    pub(super) end: i64,
+    pub(super) deadline: u64,
+    pub(super) what: Waited,
+}
+
+/// What is waited for.
+#[derive(Debug, Clone)]
+pub(super) enum Waited {
+    /// A producer's batch. `was_fenced`: another instance of this one had taken its place when the leader appended it.
+    Produced { was_fenced: Option<Producer> },
+    /// Records of groups, under the coordinator of this epoch.
+    Group { epoch: i32, write: WriteId, commit: Option<Taken> },
+    /// Records of transactional ids, under the coordinator of this epoch.
+    Transaction { epoch: i32, write: u64 },
+    /// The end of this producer's transaction.
+    Marker { producer_id: i64, is_commit: bool },
+}
+
+/// An offset that a coordinator has taken from a member.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Taken {
+    pub(super) group: usize,
+    pub(super) generation: i32,
+    pub(super) key: Key,
+    /// Where its record is.
+    pub(super) log_offset: i64,
+    /// Its number.
+    pub(super) client: usize,
+    /// When.
+    pub(super) at: u64,
 }

@@ -1,21 +1,49 @@
 //! [`Machine`]: a disk and clocks, and the process that runs on it.
+//!
+//! How a machine starts its process from what is on its disk.
+//!
+//! How a machine opens its node of the metadata quorum.
+//!
+//! [`Process`]: a broker, voter or observer of the quorum, that runs on a machine.
+//!
+//! Machines and their processes start and go down.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use protocol::Uuid;
+use quorum::MetadataImage;
+use quorum::controller::ControllerSettings;
 use quorum::identity::{Identity, IdentityError};
-use quorum::node::Founding;
+use quorum::node::{Founding, Input, Limits, NodeConfig, QuorumNode};
 use quorum::raft::Voter;
-
-use super::holders::Ends;
-use super::node::CLUSTER_ID;
-use super::process::Process;
-use crate::clock::MachineClock;
-use crate::seams::Seeded;
 use sim_disk::{SimDisk, data_dir};
+use storage::{BoundedDisk, Disk, DiskError, EpochFile, LogDir, Reserve, ReservedDisk, WriteGate};
+
+use super::check::Ends;
+use super::controller::PendingCall;
+use super::event::{Event, Task};
+use super::hosted::Hosted;
+use super::message::Key;
+use super::plan::Plan;
+use super::replication::{Fetcher, Rates};
+use super::serve::Poll;
+use super::transaction_partitions::{Marking, Verifying};
+use super::world::World;
+use super::{Bug, Mistake, SESSION_MS};
+use crate::clock::MachineClock;
+use crate::quorum::machine::TIMING;
+use crate::seams::{AnyConfig, Seeded};
 
 /// 2026, in milliseconds since 1970.
 const WALL_MS: i64 = 1_780_000_000_000;
+/// What is kept free for the metadata, in proportion to logs of some kilobytes.
+const RESERVE_BYTES: u64 = 3_000;
+/// Log files that a process keeps open: fewer than it has, so that all the time one is closed for another.
+const KEPT_FILES: usize = 3;
+pub(super) const CLUSTER_ID: &str = "simulated";
 
 /// A machine with its disk and clocks.
 #[derive(Debug)]
@@ -131,5 +159,290 @@ impl Machine {
             );
         }
         out
+    }
+
+    /// Starts the process. The disk may refuse: then it is tried again later.
+    pub(super) fn start(
+        &mut self,
+        now: u64,
+        plan: &Plan,
+        (started_with, bug): (usize, Option<Bug>),
+        incarnation: Uuid,
+    ) -> Result<(), String> {
+        self.life += 1;
+        let text = |error: &dyn std::fmt::Display| format!("machine {}: {error}", self.id);
+        let has = |mistake| bug == Some(Bug::Broker(mistake));
+        let dir = data_dir();
+        if !has(Mistake::EmptiedFolderAccepted) {
+            let entropy = Seeded(fastrand::Rng::with_seed(self.life));
+            self.identity(entropy).map_err(|e| text(&e))?;
+        }
+        self.disk.make_durable(&dir).map_err(|e| text(&e))?;
+        let disk: Arc<dyn Disk> =
+            Arc::new(BoundedDisk::new(Arc::new(self.disk.clone()), KEPT_FILES));
+        let log_dir = LogDir::open(Arc::clone(&disk), &dir).map_err(|e| text(&e))?;
+        let gate = Arc::new(Mutex::new(WriteGate::default()));
+        let told = Arc::clone(&gate);
+        let released = move |error: &DiskError| {
+            told.lock().refused(error);
+        };
+        let file = dir.join("metadata.reserve");
+        let reserve = Reserve::open(Arc::clone(&disk), &file, RESERVE_BYTES, Box::new(released));
+        let disk: Arc<dyn Disk> = Arc::new(ReservedDisk(Arc::clone(&reserve)));
+        let epoch_file = EpochFile::open(Arc::clone(&disk), &data_dir()).map_err(|e| text(&e))?;
+        let noted = epoch_file.epoch();
+        let previous_epoch = log_dir.clean_shutdown_epoch().unwrap_or(-1).max(noted);
+        if has(Mistake::FoundIsNotSynced) {
+            self.disk.break_sync();
+        }
+        let quorum = self.open_quorum(now, plan, (started_with, bug), disk);
+        self.disk.mend_sync();
+        let quorum = quorum?;
+        let image = Arc::clone(quorum.image());
+        self.published = image.offset();
+        self.process = Some(Process {
+            quorum,
+            log_dir,
+            gate,
+            reserve,
+            probing: false,
+            epoch_file,
+            incarnation,
+            started_with,
+            previous_epoch,
+            broker_epoch: -1,
+            newest: Arc::clone(&image),
+            applied: image,
+            applying: false,
+            opened: false,
+            serving: false,
+            stopping: None,
+            stop_answered: 0,
+            partitions: BTreeMap::new(),
+            to_clean: Vec::new(),
+            former: BTreeMap::new(),
+            offline: BTreeMap::new(),
+            unnoticed: BTreeSet::new(),
+            strays: Vec::new(),
+            fetchers: BTreeMap::new(),
+            calls: BTreeMap::new(),
+            polls: Vec::new(),
+            marking: BTreeMap::new(),
+            verifying: BTreeMap::new(),
+            sending: Mutex::new(Rates::new(plan.throttle, self.mono(now))),
+            taking: Mutex::new(Rates::new(plan.throttle, self.mono(now))),
+            altering: false,
+            withdrawing: false,
+            isr_due: false,
+            next_id: self.life << 40,
+        });
+        Ok(())
+    }
+
+    pub(super) fn open_quorum(
+        &self,
+        now: u64,
+        plan: &Plan,
+        (started_with, bug): (usize, Option<Bug>),
+        disk: Arc<dyn Disk>,
+    ) -> Result<QuorumNode, String> {
+        let again = bug == Some(Bug::Broker(Mistake::FoundsAgain));
+        let founding = if again { Founding::Allowed } else { self.founding };
+        let mut initial_voters = plan.initial_voters.clone();
+        if again {
+            // A broker names itself with the disk that it has.
+            let own = initial_voters.iter_mut().filter(|voter| voter.id == self.id as i32);
+            own.for_each(|voter| *voter = self.replica());
+        }
+        let config = NodeConfig {
+            node_id: self.id as i32,
+            directory_id: self.directory_id,
+            cluster_id: CLUSTER_ID.into(),
+            initial_voters,
+            is_voter: self.id < plan.controllers,
+            timing: TIMING,
+            controller: ControllerSettings {
+                session_timeout_ms: SESSION_MS,
+                min_insync_replicas: started_with,
+                ..ControllerSettings::default()
+            },
+            seed: self.seed ^ self.life,
+        };
+        let limits = Limits {
+            compact_from_bytes: plan.compact_from_bytes,
+            keep_bytes: plan.compact_from_bytes / 4,
+            max_fetch_bytes: 1 << 20,
+        };
+        let dir = data_dir().join(Path::new("__cluster_metadata"));
+        let now = self.mono(now);
+        let schema = Arc::new(AnyConfig);
+        let opened = QuorumNode::open_as(founding, config, schema, disk, &dir, now, limits);
+        let mut node = opened.map_err(|e| format!("machine {}: {e}", self.id))?;
+        if self.founding == Founding::Forbidden {
+            // Who replaces a disk says where the cluster is: the founders may all be gone.
+            node.add_contacts(0..plan.machines as i32);
+        }
+        match bug {
+            Some(Bug::Quorum(bug)) => node.plant(bug),
+            Some(Bug::Controller(bug)) => node.plant_controller(bug),
+            _ => {}
+        }
+        Ok(node)
+    }
+}
+
+/// What becomes of a log that could not be opened.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Offline {
+    /// The disk has no room.
+    Waits,
+    /// There is room again.
+    MayOpen,
+    /// Its folder is gone, with records, and the controller does not know yet.
+    Lost,
+    /// It cannot be read. The next process opens it, if it can.
+    Unreadable,
+}
+
+/// A running broker.
+#[derive(Debug)]
+pub(super) struct Process {
+    pub(super) quorum: QuorumNode,
+    pub(super) log_dir: LogDir,
+    /// Whether the disk takes writes, as this process has found.
+    pub(super) gate: Arc<Mutex<WriteGate>>,
+    pub(super) reserve: Arc<Reserve>,
+    /// The disk is full, and is looked at now and then.
+    pub(super) probing: bool,
+    pub(super) epoch_file: EpochFile,
+    pub(super) incarnation: Uuid,
+    /// `min.insync.replicas` of its own configs.
+    pub(super) started_with: usize,
+    /// What the folder remembers, -1 for nothing.
+    pub(super) previous_epoch: i64,
+    /// -1 until it is registered.
+    pub(super) broker_epoch: i64,
+    /// The newest committed image, and the one that is acted on.
+    pub(super) newest: Arc<MetadataImage>,
+    pub(super) applied: Arc<MetadataImage>,
+    pub(super) applying: bool,
+    /// Logs are opened.
+    pub(super) opened: bool,
+    pub(super) serving: bool,
+    /// Wants to stop, since.
+    pub(super) stopping: Option<u64>,
+    /// When the controller last answered a heartbeat of the stop.
+    pub(super) stop_answered: u64,
+    pub(super) partitions: BTreeMap<Key, Hosted>,
+    /// The partitions that housekeeping has still to look at, as they were when it began.
+    pub(super) to_clean: Vec<Key>,
+    /// Partitions that have left, and that housekeeping or a flush still holds.
+    pub(super) former: BTreeMap<Key, Hosted>,
+    /// Partitions whose logs could not be opened.
+    pub(super) offline: BTreeMap<Key, Offline>,
+    /// Partitions that this process takes no notice of (a mistake on purpose).
+    pub(super) unnoticed: BTreeSet<Key>,
+    /// Folders that were out of the way when this process had looked through what it found.
+    pub(super) strays: Vec<String>,
+    pub(super) fetchers: BTreeMap<i32, Fetcher>,
+    pub(super) calls: BTreeMap<u64, PendingCall>,
+    pub(super) polls: Vec<Poll>,
+    /// Markers that coordinators here have sent.
+    pub(super) marking: BTreeMap<u64, Marking>,
+    /// What waits until a transaction's coordinator has agreed.
+    pub(super) verifying: BTreeMap<u64, Verifying>,
+    /// How fast followers are filled that are not in sync.
+    pub(super) sending: Mutex<Rates>,
+    /// How fast this broker's own replicas are.
+    pub(super) taking: Mutex<Rates>,
+    /// Proposals of in-sync replicas are under way.
+    pub(super) altering: bool,
+    /// The controller is being told that replicas hold nothing.
+    pub(super) withdrawing: bool,
+    pub(super) isr_due: bool,
+    pub(super) next_id: u64,
+}
+
+impl Process {
+    pub(super) fn id(&mut self) -> u64 {
+        self.next_id += 1;
+        self.next_id
+    }
+
+    /// What the image that is acted on says of a broker, as far as a leader needs it.
+    pub(super) fn registration(&self, id: i32) -> Option<replica::Registration> {
+        let broker = self.applied.broker(id)?;
+        Some(replica::Registration { epoch: broker.epoch, in_service: broker.is_active() })
+    }
+}
+
+impl World {
+    pub(super) fn start(&mut self, machine: usize) -> Result<(), String> {
+        if self.machines[machine].process.is_some() || self.absent == Some(machine) {
+            return Ok(());
+        }
+        let incarnation = Uuid::from_random(self.random.u128(..));
+        let (now, bug) = (self.now(), self.bug);
+        let started_with = if self.plan.lax == Some(machine) { 1 } else { self.started_with };
+        let started =
+            self.machines[machine].start(now, &self.plan, (started_with, bug), incarnation);
+        if let Err(what) = started {
+            self.say(|| format!("{machine} cannot start: {what}"));
+            let of = &mut self.machines[machine];
+            if of.emptied {
+                // As it should be: now it is given a disk of its own name.
+                self.replace_disk(machine, 500);
+                return Ok(());
+            }
+            if of.disk.is_faulty() || of.disk.stops() {
+                let power = of.disk.loses_power();
+                self.go_down(machine, power);
+                self.at(200, Event::Start(machine));
+                return Ok(());
+            }
+            return Err(what);
+        }
+        self.say(|| format!("{machine} starts"));
+        for (delay, task) in [
+            (1, Task::Register),
+            (50, Task::LookAtIsr),
+            (100, Task::Duties),
+            (400, Task::Housekeeping),
+        ] {
+            self.task(machine, delay, task);
+        }
+        self.hand_in(machine, vec![Input::Tick])
+    }
+
+    /// A machine or its process has stopped in the middle of a call on its disk.
+    pub(super) fn die_in_call(&mut self, machine: usize) {
+        let power = self.machines[machine].disk.loses_power();
+        self.die(machine, power);
+    }
+
+    /// A machine goes down: the process alone, or with the power; it comes back later.
+    pub(super) fn die(&mut self, machine: usize, power: bool) {
+        self.machines[machine].replaced |= self.plan.one_at_a_time();
+        self.say(|| format!("{machine} dies{}", if power { " of a power failure" } else { "" }));
+        self.go_down(machine, power);
+        self.report.deaths += 1;
+        let longest = if self.random.bool() { 100 } else { 4_000 };
+        let delay = if self.healed { 1 } else { self.random.u64(1..longest) };
+        self.at(delay, Event::Start(machine));
+    }
+
+    pub(super) fn go_down(&mut self, machine: usize, power: bool) {
+        let of = &mut self.machines[machine];
+        if let Some(process) = of.process.take() {
+            let ends = process.partitions.iter();
+            of.ends.extend(ends.map(|(key, hosted)| (*key, hosted.replica.log().end_offset())));
+        }
+        // What is drawn up of the machine's earlier life is void.
+        of.life += 1;
+        if power {
+            of.disk.crash();
+        } else {
+            of.disk.kill();
+        }
     }
 }

@@ -135,7 +135,7 @@ pub(super) enum Ask {
     /// Of a member with the new protocol.
     Beat(Box<ConsumerGroupHeartbeatRequest>),
     /// Of one that uses the classic protocol in the same group.
-    Classic(Box<super::subscriber_classic::ClassicAsk>),
+    Classic(Box<super::subscriber::ClassicAsk>),
 }
 
 /// Offsets that are committed together.

@@ -5,129 +5,64 @@
 //! | file | what |
 //! |---|---|
 //! | `scenario`, `plan`, `transaction_plan`, `bug`, `mistake` | [`Scenario`]: what a run is about; how its cluster is made; [`Bug`]: mistakes on purpose |
-//! | `world`, `run`, `event`, `dispatch`, `report` | time, events, what happens next, and what has happened |
-//! | `machine`, `start`, `node`, `process`, `power` | a disk, clocks, and the broker that runs on it; how it starts and goes down |
-//! | `quorum_io`, `calls`, `commands`, `replies` | the quorum's node; what is asked of the active controller, and what it answers |
-//! | `lifecycle`, `stopping` | registration, heartbeats, a controlled stop |
-//! | `apply`, `opening`, `lost`, `leaving`, `roles` | from a committed image to replicas |
-//! | `hosted`, `reads`, `waits`, `serve`, `commits`, `polls` | what a broker answers clients and followers |
-//! | `fetcher`, `taking`, `cuts`, `isr`, `throttle` | how replicas follow, and who is in sync |
-//! | `disk_work`, `housekeeping`, `flushes` | a broker's work with its disk |
-//! | `coordinator`, `group_work`, `group_joins`, `group_effects`, `group_offsets`, `group_topics`, `group_configs`, `subscriber_work`, `offset_expiry`, `read_only` | a broker's work for groups |
-//! | `client`, `producer`, `consumer`, `member`, `subscriber`, `subscriber_answers`, `subscriber_classic`, `subscriber_streams`, `admin` | who uses the cluster |
-//! | `transaction_coordinator`, `transaction_work`, `transaction_effects`, `transaction_markers`, `transaction_verify`, `transaction_offsets` | a broker's work for transactions |
-//! | `transaction_client`, `transaction_steps`, `transaction_begin`, `transaction_answers`, `transaction_reader`, `transaction_message` | transactional producers, and readers that leave out what was aborted |
+//! | `world`, `event`, `report` | simulated time, the event loop and its statistics |
+//! | `machine`, `lifecycle` | disks, clocks, and broker startup, registration and shutdown |
+//! | `controller`, `apply` | the metadata quorum, and applying its images to replicas |
+//! | `hosted`, `serve` | replicas, and produce and fetch handling |
+//! | `replication` | follower fetches, truncation, ISR changes and throttling |
+//! | `disk_work` | flushes, checkpoints, retention and compaction |
+//! | `coordinator`, `group_offsets` | the group coordinator |
+//! | `client`, `producer`, `consumer`, `member`, `subscriber`, `admin` | clients |
+//! | `transaction_coordinator`, `transaction_partitions` | transactions on the broker |
+//! | `transaction_client`, `transaction_reader`, `transaction_message` | transactional clients |
 //! | `remote` | the cluster as clients see it that are written as `async` functions |
-//! | `fault`, `faults`, `spare` | what may go wrong, how often, whom it meets, and who can bear it |
-//! | `disk_faults`, `folder_faults`, `network_faults`, `alone`, `ambush`, `behind`, `heir` | what goes wrong |
-//! | `changes`, `minimum`, `topics`, `voters` | what administrators change meanwhile |
-//! | `healing` | the end of it |
-//! | `check`, `history`, `holders`, `elections`, `group_check`, `owner_check`, `position_check`, `expiry`, `topic_check`, `transaction_check`, `progress` | what must never happen, and what has to |
+//! | `fault`, `faults` | fault kinds and their injection |
+//! | `check`, `history`, `elections`, `group_check`, `transaction_check` | safety checks |
+//! | `progress` | healing and liveness checks |
 //!
 //! The state machines are the product's own (`quorum`, `replica`, `groups`, `transactions`, `storage`); what is here stands for the executors of `broker`,
 //! with their rules and without their threads. A run has a time of faults, then everything is healed, and the cluster must
 //! get on within a bound.
 
 mod admin;
-mod alone;
-mod ambush;
 mod apply;
-mod behind;
 mod bug;
-mod calls;
-mod changes;
 mod check;
 mod client;
-mod commands;
-mod commits;
-mod compacting;
 mod consumer;
+mod controller;
 mod coordinator;
-mod cuts;
-mod disk_faults;
 mod disk_work;
-mod dispatch;
 mod elections;
 mod event;
-mod expiry;
 mod fault;
 mod faults;
-mod fetcher;
-mod flushes;
-mod folder_faults;
 mod group_check;
-mod group_configs;
-mod group_effects;
-mod group_joins;
 mod group_offsets;
-mod group_topics;
-mod group_work;
-mod healing;
-mod heir;
 mod history;
-mod holders;
 mod hosted;
-mod housekeeping;
-mod isr;
 mod keyed;
-mod leaving;
 mod lifecycle;
-mod lost;
 mod machine;
 mod member;
 mod message;
-mod minimum;
 mod mistake;
-mod network_faults;
-mod node;
-mod offset_expiry;
-mod opening;
-mod owner_check;
 mod plan;
-mod polls;
-mod position_check;
-mod power;
-mod process;
 mod producer;
 mod progress;
-mod quorum_io;
-mod read_only;
-mod reads;
 mod remote;
-mod replies;
+mod replication;
 mod report;
-mod roles;
-mod run;
 mod scenario;
 mod serve;
-mod spare;
-mod start;
-mod stopping;
 mod subscriber;
-mod subscriber_answers;
-mod subscriber_classic;
-mod subscriber_streams;
-mod subscriber_work;
-mod taking;
-mod throttle;
-mod topic_check;
-mod topics;
-mod transaction_answers;
-mod transaction_begin;
 mod transaction_check;
 mod transaction_client;
 mod transaction_coordinator;
-mod transaction_effects;
-mod transaction_markers;
 mod transaction_message;
-mod transaction_offsets;
+mod transaction_partitions;
 mod transaction_plan;
 mod transaction_reader;
-mod transaction_steps;
-mod transaction_verify;
-mod transaction_work;
-mod voters;
-mod waits;
 mod world;
 
 pub use bug::Bug;

@@ -7,7 +7,7 @@ use transactions::TRANSACTIONS_TOPIC;
 
 use super::fault::Fault::{self, LostDisk, OldDisk, PowerAndDisk};
 use super::machine::Machine;
-use super::throttle::Throttle;
+use super::replication::Throttle;
 use super::transaction_plan::TransactionPlan;
 use super::{CHURN_PARTITIONS, CHURN_TOPIC, DATA_TOPIC, OFFSETS_TOPIC, Scenario};
 

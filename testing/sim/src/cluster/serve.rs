@@ -1,15 +1,33 @@
 //! What a broker answers followers and clients, and whom it keeps waiting.
+//!
+//! Records that are appended, and who waits until they are committed.
+//!
+//! Followers' fetches, and those that wait until there is something to answer.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
+use groups::EndedTransaction;
 use protocol::ErrorCode;
-use replica::{Changed, ServeError};
+use replica::{Changed, FetchPosition, FollowerFetch, ServeError};
 
-use super::hosted::Hosted;
-use super::message::{Key, Message, Records};
+use super::event::Task;
+use super::hosted::{Appended, Check, CommitWait, Hosted, Waited};
+use super::message::{Key, Message, Part, Records};
 use super::world::World;
-use super::{CHURN_TOPIC, Mistake};
+use super::{CHURN_TOPIC, COMMIT_MS, Mistake, PRODUCE_MS};
+
+/// `replica.fetch.wait.max.ms`.
+const MAX_WAIT_MS: u64 = 60;
+
+/// A fetch that waits until there is something to answer.
+#[derive(Debug)]
+pub(super) struct Poll {
+    from: usize,
+    id: u64,
+    deadline: u64,
+    parts: Vec<(Key, FetchPosition)>,
+}
 
 impl World {
     pub(super) fn serve(
@@ -136,5 +154,321 @@ impl World {
         hosted.replica.serve(-1).map_err(|_| ErrorCode::NOT_COORDINATOR)?;
         let coordinator = hosted.coordinator.as_ref().ok_or(ErrorCode::NOT_COORDINATOR)?;
         if coordinator.loaded { Ok(()) } else { Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS) }
+    }
+
+    pub(super) fn produce(
+        &mut self,
+        machine: usize,
+        from: usize,
+        id: u64,
+        key: Key,
+        batch: &Bytes,
+    ) {
+        match self.append(machine, key, batch) {
+            Ok(appended) => {
+                let what = Waited::Produced { was_fenced: None };
+                self.wait(machine, key, (from, id), what, appended);
+            }
+            Err(error) => self.send(machine, from, Message::Produced { id, result: Err(error) }),
+        }
+    }
+
+    pub(super) fn append(
+        &mut self,
+        machine: usize,
+        key: Key,
+        batch: &Bytes,
+    ) -> Result<Appended, ErrorCode> {
+        self.append_checked(machine, key, batch, Check::Client(None))
+    }
+
+    /// Appends a batch that is one of its producer as far as `check` says.
+    pub(super) fn append_checked(
+        &mut self,
+        machine: usize,
+        key: Key,
+        batch: &Bytes,
+        check: Check,
+    ) -> Result<Appended, ErrorCode> {
+        let (_, wall) = self.clocks(machine);
+        let forgetful = self.has(Mistake::ProducersForgotten);
+        let process = self.process(machine).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
+        if !process.serving {
+            return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+        }
+        let hosted =
+            process.partitions.get_mut(&key).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
+        let result = hosted.append((batch, check), &mut process.gate.lock(), wall, forgetful);
+        if let (Ok(Appended::New { .. }), CHURN_TOPIC) = (&result, &*hosted.topic) {
+            let known = process.applied.topic_by_id(&key.0).is_some();
+            self.checker.topics.written(machine, key, batch, known);
+        }
+        self.look_at_gate(machine);
+        result
+    }
+
+    /// Answers when what was appended is committed.
+    pub(super) fn wait(
+        &mut self,
+        machine: usize,
+        key: Key,
+        (from, id): (usize, u64),
+        what: Waited,
+        appended: Appended,
+    ) {
+        let (base, end, changed) = match appended {
+            Appended::New { base, end, changed } => (base, end, changed),
+            Appended::Duplicate { base, end } => (base, end, Changed::default()),
+        };
+        let early = match what {
+            Waited::Produced { .. } => self.has(Mistake::AnswersBeforeCommit),
+            Waited::Group { commit: Some(_), .. } => self.has(Mistake::GroupAnswersEarly),
+            Waited::Group { commit: None, .. } => {
+                self.has(Mistake::GroupAnswersEarly) || self.has(Mistake::AssignmentsToldEarly)
+            }
+            Waited::Marker { .. } => self.has(Mistake::MarkersAnsweredEarly),
+            Waited::Transaction { .. } => false,
+        };
+        let produced = matches!(what, Waited::Produced { .. });
+        let patience = if produced { PRODUCE_MS } else { COMMIT_MS };
+        let deadline = self.now() + patience;
+        let wait = CommitWait { from, id, base, end, deadline, what };
+        if early {
+            self.answer_wait(machine, key, wait, Ok(()));
+        } else if let Some(process) = self.process(machine)
+            && let Some(hosted) = process.partitions.get_mut(&key)
+        {
+            hosted.waits.push(wait);
+            self.task(machine, patience, Task::ProduceTimeout(key));
+        }
+        if self.plan.flush_before_ack {
+            self.request_flush(machine, key);
+        }
+        // A duplicate may be committed already.
+        self.react_to(machine, key, Changed { committed: true, ..changed });
+    }
+
+    /// Somebody has waited long enough.
+    fn answer_wait(
+        &mut self,
+        machine: usize,
+        key: Key,
+        wait: CommitWait,
+        result: Result<(), ErrorCode>,
+    ) {
+        let CommitWait { from, id, base, .. } = wait;
+        match wait.what {
+            Waited::Produced { was_fenced } => {
+                if let (Some(producer), Ok(())) = (was_fenced, result) {
+                    self.checker.transactions.wrote_fenced(key, base, producer);
+                }
+                let result = result.map(|()| base);
+                self.send(machine, from, Message::Produced { id, result });
+            }
+            Waited::Group { epoch, write, commit } => {
+                self.group_written(machine, key, (epoch, write), commit, result);
+            }
+            Waited::Transaction { epoch, write } => {
+                self.transaction_written(machine, key, (epoch, write), result);
+            }
+            Waited::Marker { producer_id, is_commit } => {
+                let ended = EndedTransaction { marker_offset: base, producer_id, is_commit };
+                self.marker_written(machine, key, (from, id), &ended, result);
+            }
+        }
+    }
+
+    /// Nobody here will learn what becomes of these records.
+    pub(super) fn fail_waits(
+        &mut self,
+        machine: usize,
+        key: Key,
+        waits: Vec<CommitWait>,
+        error: ErrorCode,
+    ) {
+        for wait in waits {
+            self.answer_wait(machine, key, wait, Err(error));
+        }
+    }
+
+    pub(super) fn produce_timeout(&mut self, machine: usize, key: Key) -> Result<(), String> {
+        let now = self.now();
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        let Some(hosted) = process.partitions.get_mut(&key) else { return Ok(()) };
+        let late: Vec<CommitWait> =
+            hosted.waits.extract_if(.., |wait| wait.deadline <= now).collect();
+        for wait in late {
+            self.answer_wait(machine, key, wait, Err(ErrorCode::REQUEST_TIMED_OUT));
+        }
+        Ok(())
+    }
+
+    /// Something of a partition has changed: answers who waits for that, and begins what a new role asks for.
+    pub(super) fn react_to(&mut self, machine: usize, key: Key, changed: Changed) {
+        if changed.committed {
+            self.holders_have_all(machine, key);
+        }
+        let acknowledges = self.has(Mistake::LostLeaderAcknowledges);
+        let now = self.group_now(machine);
+        let of = &mut self.machines[machine];
+        let Some(process) = &mut of.process else { return };
+        let Some(hosted) = process.partitions.get_mut(&key) else { return };
+        of.disk.look(|| match changed.role && hosted.replica.is_leader() {
+            // Alone it takes what it has for committed at once: its election is looked at before that.
+            true => self.checker.leads(machine, key, hosted),
+            false => self.checker.looked_at(machine, key, hosted),
+        });
+        let mut answered = Vec::new();
+        if changed.lost {
+            let waits = std::mem::take(&mut hosted.waits);
+            if acknowledges {
+                answered = waits;
+            } else {
+                self.fail_waits(machine, key, waits, ErrorCode::NOT_LEADER_OR_FOLLOWER);
+            }
+        } else if changed.committed {
+            let mark = hosted.replica.high_watermark().offset;
+            answered = hosted.waits.extract_if(.., |wait| wait.end <= mark).collect();
+            if let Some(coordinator) = &mut hosted.coordinator {
+                coordinator.committed(mark, now);
+            }
+        }
+        for wait in answered {
+            self.answer_wait(machine, key, wait, Ok(()));
+        }
+        if changed.committed {
+            self.transactions_committed(machine, key);
+        }
+        if changed.role {
+            self.role_taken(machine, key);
+        }
+        if changed != Changed::default() {
+            let _ = self.look_at_polls(machine, Some(key));
+        }
+    }
+
+    pub(super) fn serve_fetch(
+        &mut self,
+        machine: usize,
+        from: usize,
+        id: u64,
+        broker_epoch: i64,
+        parts: Vec<(Key, FetchPosition)>,
+    ) {
+        let (now_ms, _) = self.clocks(machine);
+        let deadline = self.now() + MAX_WAIT_MS;
+        let Some(process) = self.process(machine) else { return };
+        let registered = process.registration(from as i32);
+        let mut urgent = false;
+        let mut noticed = Vec::new();
+        for (key, position) in &parts {
+            let Some(hosted) = process.partitions.get_mut(key) else { continue };
+            let fetch = FollowerFetch {
+                id: from as i32,
+                broker_epoch,
+                leader_epoch: position.leader_epoch,
+                offset: position.offset,
+                last_fetched_epoch: position.last_fetched_epoch,
+                log_start_offset: position.log_start_offset,
+            };
+            match hosted.replica.note_fetch(&fetch, registered, now_ms) {
+                Ok(noted) => {
+                    urgent |= noted.has_news;
+                    hosted.isr_wanted |= noted.may_join;
+                    noticed.push((*key, noted.changed, noted.may_join));
+                }
+                Err(_) => urgent = true,
+            }
+        }
+        for (key, changed, may_join) in noticed {
+            self.react_to(machine, key, changed);
+            if may_join {
+                self.want_isr(machine);
+            }
+        }
+        let poll = Poll { from, id, deadline, parts };
+        if urgent || self.has_answer_for(machine, &poll) {
+            return self.answer_poll(machine, &poll);
+        }
+        let Some(process) = self.process(machine) else { return };
+        process.polls.push(poll);
+        self.task(machine, MAX_WAIT_MS, Task::PollTimeout);
+    }
+
+    fn part(&self, machine: usize, to: usize, key: &Key, position: &FetchPosition) -> Part {
+        let Some(process) = &self.machines[machine].process else {
+            return Part::Error(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+        };
+        let Some(hosted) = process.partitions.get(key) else {
+            return Part::Error(ErrorCode::UNKNOWN_TOPIC_ID);
+        };
+        let replica = &hosted.replica;
+        if let Err(error) = replica.serve(position.leader_epoch) {
+            return Part::Error(error.code());
+        }
+        if let Some(diverging) = replica.divergence(position.last_fetched_epoch, position.offset) {
+            return Part::Diverging(diverging);
+        }
+        let start = replica.log().start_offset();
+        if !(start..=replica.log().end_offset()).contains(&position.offset) {
+            return Part::OutOfRange { start };
+        }
+        let bytes = self.may_send(machine, hosted, to).min(self.plan.fetch_bytes);
+        let read = match bytes {
+            0 => Ok(Bytes::new()),
+            bytes => hosted.serve_read(position.offset, bytes, false),
+        };
+        match read {
+            Ok(records) => {
+                let high_watermark = replica.high_watermark().offset;
+                Part::Records { high_watermark, start, records }
+            }
+            Err(error) => Part::Error(error),
+        }
+    }
+
+    /// Whether the answer would be more than that nothing has come.
+    fn has_answer_for(&self, machine: usize, poll: &Poll) -> bool {
+        poll.parts.iter().any(|(key, position)| {
+            let part = self.part(machine, poll.from, key, position);
+            !matches!(part, Part::Records { records, .. } if records.is_empty())
+        })
+    }
+
+    fn answer_poll(&mut self, machine: usize, poll: &Poll) {
+        let mut parts = Vec::with_capacity(poll.parts.len());
+        for (key, position) in &poll.parts {
+            let part = self.part(machine, poll.from, key, position);
+            if let Part::Records { records, .. } = &part {
+                let process = self.machines[machine].process.as_ref();
+                let hosted = process.and_then(|process| process.partitions.get(key));
+                let more = hosted.is_some_and(|of| of.replica.log().end_offset() > position.offset);
+                let sent = (poll.from, records.len(), more && records.is_empty());
+                self.sent(machine, key, sent);
+            }
+            if let Part::Records { high_watermark, .. } = &part
+                && let Some(process) = self.process(machine)
+                && let Some(hosted) = process.partitions.get_mut(key)
+            {
+                hosted.replica.told(poll.from as i32, *high_watermark);
+            }
+            parts.push((*key, part));
+        }
+        self.send(machine, poll.from, Message::Fetched { id: poll.id, parts });
+    }
+
+    /// Answers polls whose time is over, and those that wait for a partition that has changed.
+    pub(super) fn look_at_polls(&mut self, machine: usize, key: Option<Key>) -> Result<(), String> {
+        let now = self.now();
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        let due = |poll: &mut Poll| {
+            poll.deadline <= now
+                || key.is_some_and(|key| poll.parts.iter().any(|(of, _)| *of == key))
+        };
+        let due: Vec<Poll> = process.polls.extract_if(.., due).collect();
+        for poll in due {
+            self.answer_poll(machine, &poll);
+        }
+        Ok(())
     }
 }

@@ -1,19 +1,28 @@
 //! [`Transactions`]: the transactional ids of a partition of `__transaction_state`, as its leader keeps them. As `broker::transactions`
 //! loads them, and gives them up.
+//!
+//! What a broker is asked for transactions, and whom it sends the question on to.
+//!
+//! What a coordinator of transactions wants to be done, as `broker::transactions` does it around [`transactions::Coordinator`].
 
-use protocol::ErrorCode;
-use transactions::coordinator::Output;
-use transactions::{Now, Replay, Settings, TransactionVersion};
+use std::collections::VecDeque;
+
+use protocol::{ErrorCode, Str};
+use transactions::coordinator::{End, Output, Write};
+use transactions::transaction::Initialize;
+use transactions::{
+    Answer, Now, Replay, Settings, TRANSACTIONS_TOPIC, Transaction, TransactionVersion, record,
+};
 
 use super::Mistake;
+use super::client::Kind;
+use super::controller::Purpose;
 use super::event::Task;
-use super::message::Key;
+use super::hosted::{Appended, Check, Waited, record_batch};
+use super::message::{Call, Key, Message, Reply};
+use super::transaction_message::{Ask, Stable, TransactionMessage};
+use super::transaction_partitions::Wanted;
 use super::world::World;
-
-/// What a broker runs for the partition. Who waits: address in the network, and request.
-pub(super) type Coordinator = transactions::Coordinator<(usize, u64)>;
-/// What it wants to be done.
-pub(super) type Outputs = Vec<Output<(usize, u64)>>;
 
 const SETTINGS: Settings = Settings {
     max_timeout_ms: 60_000,
@@ -21,6 +30,13 @@ const SETTINGS: Settings = Settings {
     abort_interval_ms: 150,
     expiration_interval_ms: 1_000,
 };
+/// How long a coordinator waits for a producer id.
+const PRODUCER_ID_MS: u64 = 1_500;
+
+/// What a broker runs for the partition. Who waits: address in the network, and request.
+pub(super) type Coordinator = transactions::Coordinator<(usize, u64)>;
+/// What it wants to be done.
+pub(super) type Outputs = Vec<Output<(usize, u64)>>;
 
 /// What a coordinator knows under one leadership.
 #[derive(Debug)]
@@ -30,6 +46,14 @@ pub(super) struct Transactions {
     pub(super) coordinator: Option<Coordinator>,
     /// When it wants to be woken, by the clock of the machine.
     pub(super) wake_at: u64,
+}
+
+/// Who is answered.
+fn who(output: &Output<(usize, u64)>) -> Option<(usize, u64)> {
+    match output {
+        Output::Answer(who, _) => Some(*who),
+        _ => None,
+    }
 }
 
 impl World {
@@ -165,12 +189,282 @@ impl World {
         }
         Ok(())
     }
-}
 
-/// Who is answered.
-fn who(output: &Output<(usize, u64)>) -> Option<(usize, u64)> {
-    match output {
-        Output::Answer(who, _) => Some(*who),
-        _ => None,
+    pub(super) fn serve_transaction(
+        &mut self,
+        machine: usize,
+        from: usize,
+        message: TransactionMessage,
+    ) {
+        use TransactionMessage as M;
+        if self.comes_too_late(from, &message) {
+            return;
+        }
+        match message {
+            M::Ask { id, key, name, ask } => self.coordinate(machine, (from, id), key, &name, ask),
+            M::Answered { id, answer } => self.verified(machine, id, answer),
+            M::Produce { id, key, within, batch } => {
+                self.begin_verification(machine, (from, id), key, within, Wanted::Batch(batch));
+            }
+            M::Commit { id, key, within, offsets } => {
+                let wanted = Wanted::Offsets(offsets);
+                self.begin_verification(machine, (from, id), key, within, wanted);
+            }
+            M::Offset { id, key, group, partition } => {
+                let result = self.stable_offset(machine, key, &group, &partition);
+                self.answer(machine, from, M::OffsetIs { id, result });
+            }
+            M::Mark { id, partition, mark } => {
+                self.write_marker(machine, (from, id), &partition, mark);
+            }
+            M::Marked { id, result } => self.marked(machine, id, result),
+            M::Read { id, key, leader_epoch, offset, elsewhere } => {
+                let result = self.read_stable(machine, &key, (leader_epoch, elsewhere), offset);
+                self.answer(machine, from, M::IsRead { id, result });
+            }
+            M::OffsetIs { .. } | M::IsRead { .. } => {}
+        }
+    }
+
+    /// Before version 2 nothing says which of a producer's transactions a request belongs to. A connection that was given up hardly ever
+    /// delivers one so late, so here it never does.
+    fn comes_too_late(&self, from: usize, message: &TransactionMessage) -> bool {
+        use TransactionMessage as M;
+        if let M::Mark { id, mark, .. } = message {
+            let sender = self.machines.get(from).and_then(|of| of.process.as_ref());
+            return mark.version < 2 && !sender.is_some_and(|of| of.marking.contains_key(id));
+        }
+        let (M::Ask { id, .. } | M::Produce { id, .. } | M::Commit { id, .. }) = message else {
+            return false;
+        };
+        let client = from.checked_sub(self.machines.len()).and_then(|of| self.clients.get(of));
+        let Some(Kind::Transactor(of)) = client.map(|client| &client.kind) else { return false };
+        !of.version.raises_epoch() && !of.awaits(*id)
+    }
+
+    pub(super) fn answer(&mut self, machine: usize, to: usize, answer: TransactionMessage) {
+        self.send(machine, to, Message::Transaction(Box::new(answer)));
+    }
+
+    /// As in the broker's API, no partition is added or verified that the coordinator's metadata lacks: it would take that one for
+    /// deleted, and send it no marker.
+    fn knows_partitions(&mut self, machine: usize, ask: &Ask) -> Result<(), ErrorCode> {
+        let partitions = match ask {
+            Ask::Add { partitions, .. } => partitions.as_slice(),
+            Ask::Verify { partition, .. } => std::slice::from_ref(partition),
+            Ask::Initialize { .. } | Ask::End { .. } => &[],
+        };
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        let known = partitions.iter().all(|of| process.applied.partition(&of.0, of.1).is_some());
+        known.then_some(()).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+    }
+
+    /// A question for the coordinator of a transactional id.
+    fn coordinate(&mut self, machine: usize, who: (usize, u64), key: Key, name: &Str, ask: Ask) {
+        let refused = match &ask {
+            Ask::Initialize { .. } => |error| Answer::Initialized(Err(error)),
+            Ask::Add { .. } | Ask::Verify { .. } => |error| Answer::Added(Err(error)),
+            Ask::End { .. } => |error| Answer::Ended(Err(error)),
+        };
+        let leads = self.leads_transactions(machine, &key);
+        let served = leads.and_then(|()| self.knows_partitions(machine, &ask)).and_then(|()| {
+            self.with_transactions(machine, key, |of, now| match ask {
+                Ask::Initialize { expected, timeout_ms } => {
+                    let ask = Initialize { expected, timeout_ms: Some(timeout_ms) };
+                    of.init_producer_id(name, ask, who, now)
+                }
+                Ask::Add { producer, partitions, version } => {
+                    of.add_partitions(name, producer, &partitions, version, who, now)
+                }
+                Ask::Verify { producer, partition } => {
+                    let codes = of.verify_partitions(name, producer, &[partition]);
+                    let code = codes.first().copied().unwrap_or(ErrorCode::UNKNOWN_SERVER_ERROR);
+                    let result = if code == ErrorCode::NONE { Ok(()) } else { Err(code) };
+                    vec![Output::Answer(who, Answer::Added(result))]
+                }
+                Ask::End { producer, commit, version } => {
+                    of.end(name, End { producer, commit, version }, who, now)
+                }
+            })
+        });
+        if let Err(error) = served {
+            self.answer_transaction(machine, who, refused(error));
+        }
+    }
+
+    /// Whether this machine leads the partition, as far as it knows.
+    fn leads_transactions(&mut self, machine: usize, key: &Key) -> Result<(), ErrorCode> {
+        let process = self.process(machine).filter(|process| process.serving);
+        let hosted = process.and_then(|process| process.partitions.get(key));
+        let hosted = hosted.filter(|of| &*of.topic == TRANSACTIONS_TOPIC);
+        let led = hosted.filter(|of| of.replica.serve(-1).is_ok());
+        led.map(drop).ok_or(ErrorCode::NOT_COORDINATOR)
+    }
+
+    /// Records whose transactions have ended, with a list of those that were aborted.
+    fn read_stable(
+        &mut self,
+        machine: usize,
+        key: &Key,
+        (leader_epoch, elsewhere): (i32, bool),
+        offset: i64,
+    ) -> Result<Stable, ErrorCode> {
+        let max_bytes = self.plan.fetch_bytes;
+        let (hasty, tells_all) =
+            (self.has(Mistake::ReadsUndecided), self.has(Mistake::AbortedNotTold));
+        let process = self.process(machine).filter(|process| process.serving);
+        let process = process.ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
+        let hosted = process.partitions.get(key).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
+        let replica = &hosted.replica;
+        let may = match elsewhere {
+            true => replica.serve_any(leader_epoch),
+            false => replica.serve(leader_epoch),
+        };
+        may.map_err(replica::ServeError::code)?;
+        let end = if hasty { replica.high_watermark() } else { replica.last_stable() }.offset;
+        if !(hosted.replica.log().start_offset()..=hosted.replica.log().end_offset())
+            .contains(&offset)
+        {
+            return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
+        }
+        let bytes = match hasty {
+            true => hosted.serve_read(offset, max_bytes, true)?,
+            false => hosted.serve_read_stable(offset, max_bytes)?,
+        };
+        if tells_all {
+            return Ok(Stable { end, bytes, aborted: Vec::new() });
+        }
+        let aborted = hosted.replica.log().aborted_between(offset, end).run(false);
+        let aborted = aborted.map_err(|_| ErrorCode::KAFKA_STORAGE_ERROR)?.unwrap_or_default();
+        Ok(Stable { end, bytes, aborted })
+    }
+
+    /// Carries out what a coordinator wants, and what follows from that.
+    pub(super) fn carry_out_transactions(&mut self, machine: usize, key: Key, outputs: Outputs) {
+        let (mut outputs, mut waits) = (VecDeque::from(outputs), Vec::new());
+        let hasty = self.has(Mistake::TransactionsDecidedEarly);
+        let sleeps = self.has(Mistake::TransactionsNeverLate);
+        while let Some(output) = outputs.pop_front() {
+            let now = self.transactions_now(machine);
+            let Some(of) = self.transactions(machine, &key) else { return };
+            let epoch = of.epoch;
+            match output {
+                Output::Append(write) => {
+                    let appended = self.append_transactions(machine, key, &write);
+                    let base_offset = appended.as_ref().map(Appended::base).map_err(|code| *code);
+                    let of = self.transactions(machine, &key);
+                    if let Some(coordinator) = of.and_then(|of| of.coordinator.as_mut()) {
+                        outputs.extend(coordinator.appended(&write, base_offset, now));
+                        if let (Ok(base), true) = (base_offset, hasty) {
+                            let end = base + write.records.len() as i64;
+                            outputs.extend(coordinator.committed(end, now));
+                        }
+                    }
+                    let what = Waited::Transaction { epoch, write: write.id };
+                    waits.extend(appended.map(|appended| (what, appended)));
+                }
+                Output::Answer(who, answer) => self.answer_transaction(machine, who, answer),
+                Output::Mark(markers) => outputs.extend(self.send_markers(machine, key, &markers)),
+                Output::NewProducerId(number) => {
+                    let purpose = Purpose::ProducerId { key, epoch, number };
+                    self.call(machine, Call::ProducerIds, purpose, PRODUCER_ID_MS);
+                }
+                Output::WakeAt(_) if sleeps => {}
+                Output::WakeAt(at_ms) => {
+                    of.wake_at = at_ms;
+                    let delay = at_ms.saturating_sub(now.monotonic_ms);
+                    self.task(machine, delay.max(1), Task::Transactions(key, epoch));
+                }
+            }
+        }
+        // What is committed at once is the next thing that the coordinator hears of.
+        for (what, appended) in waits {
+            self.wait(machine, key, (machine, 0), what, appended);
+        }
+    }
+
+    fn append_transactions(
+        &mut self,
+        machine: usize,
+        key: Key,
+        write: &Write,
+    ) -> Result<Appended, ErrorCode> {
+        let (_, wall) = self.clocks(machine);
+        let batch = record_batch(wall, &write.records).ok_or(ErrorCode::UNKNOWN_SERVER_ERROR)?;
+        self.append_checked(machine, key, &batch, Check::Coordinator(None))
+    }
+
+    /// What a coordinator of long ago has left: producers that have gone through almost all of their epochs.
+    pub(super) fn write_old_ids(&mut self, machine: usize, key: Key) {
+        let (_, wall) = self.clocks(machine);
+        let records = (0..self.plan.transactions.ids).filter_map(|number| {
+            let (id, epoch) = (i64::MAX / 2 + number as i64, i16::MAX - 12);
+            let mut old = Transaction::new(id, 1_000, wall);
+            old.producer.epoch = epoch;
+            record::encode(&Str::from(format!("x{number}")), Some(&old)).ok()
+        });
+        let batch = record_batch(wall, &records.collect::<Vec<_>>());
+        let appended = batch.map(|batch| self.append(machine, key, &batch));
+        if let Some(Ok(appended)) = appended {
+            let what = Waited::Transaction { epoch: -1, write: 0 };
+            self.wait(machine, key, (machine, 0), what, appended);
+        }
+    }
+
+    pub(super) fn answer_transaction(
+        &mut self,
+        machine: usize,
+        (to, id): (usize, u64),
+        answer: Answer,
+    ) {
+        let answer = TransactionMessage::Answered { id, answer };
+        self.send(machine, to, Message::Transaction(Box::new(answer)));
+    }
+
+    /// More of a partition is committed.
+    pub(super) fn transactions_committed(&mut self, machine: usize, key: Key) {
+        let Some(process) = self.process(machine) else { return };
+        let Some(hosted) = process.partitions.get(&key) else { return };
+        let mark = hosted.replica.high_watermark().offset;
+        let is_loaded = hosted.transactions.as_ref().is_some_and(|of| of.coordinator.is_some());
+        if is_loaded && hosted.replica.is_leader() {
+            let _ = self.with_transactions(machine, key, |of, now| of.committed(mark, now));
+        }
+    }
+
+    /// Records of transactional ids are committed, or will not be in time.
+    pub(super) fn transaction_written(
+        &mut self,
+        machine: usize,
+        key: Key,
+        (epoch, write): (i32, u64),
+        result: Result<(), ErrorCode>,
+    ) {
+        let is_led = self.transactions(machine, &key).is_some_and(|of| of.epoch == epoch);
+        if let (Err(error), true) = (result, is_led) {
+            let _ = self.with_transactions(machine, key, |of, _| of.timed_out(write, error));
+        }
+    }
+
+    /// The controller has given a coordinator a producer id, or has not answered.
+    pub(super) fn given_producer_id(
+        &mut self,
+        machine: usize,
+        (key, epoch, number): (Key, i32, u64),
+        reply: Option<Reply>,
+    ) -> Result<(), String> {
+        let producer_id = match reply {
+            Some(Reply::ProducerIds(first)) => Ok(first),
+            _ => Err(ErrorCode::COORDINATOR_NOT_AVAILABLE),
+        };
+        if let Ok(first) = producer_id {
+            self.checker.producer_id_given(first)?;
+        }
+        if self.transactions(machine, &key).is_some_and(|of| of.epoch == epoch) {
+            let _ = self.with_transactions(machine, key, |of, now| {
+                of.producer_id(number, producer_id, now)
+            });
+        }
+        Ok(())
     }
 }

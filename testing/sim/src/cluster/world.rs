@@ -1,22 +1,25 @@
 //! [`World`]: time, events, what happens next.
+//!
+//! A run from its first event to its last.
+//!
+//! Hands every event, task and message to what deals with it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use protocol::ErrorCode;
+use quorum::node::Input;
 
 use super::admin::Admin;
-use super::alone::Alone;
-use super::ambush::Ambush;
 use super::check::Checker;
 use super::client::Client;
 use super::event::{Event, Task};
-use super::heir::Heir;
-use super::machine::Machine;
-use super::message::{Key, Message, Reply};
+use super::faults::{Alone, Ambush, Heir};
+use super::machine::{Machine, Process};
+use super::message::{Call, Key, Message, Reply};
 use super::plan::{Plan, VOTERS};
-use super::process::Process;
-use super::{Bug, Mistake, Report, Scenario};
+use super::{Bug, FAULTS_MS, HEAL_MS, Mistake, Report, Scenario};
 use crate::network::{Network, Weather};
 use crate::seams::Seeded;
 
@@ -164,6 +167,223 @@ impl World {
         }
         for delay in self.network.delays(self.now, from, to, &mut self.random) {
             self.at(delay, Event::Arrives { from, to, message: message.clone() });
+        }
+    }
+
+    /// Starts the machines and who uses them.
+    pub(super) fn begin(&mut self) -> Result<(), String> {
+        self.say(|| format!("{:?}", self.plan));
+        for machine in 0..self.machines.len() {
+            self.start(machine)?;
+        }
+        for client in 0..self.clients.len() {
+            self.at(500 + client as u64, Event::Client(client));
+        }
+        self.at(200, Event::Admin);
+        self.at(300, Event::Note);
+        Ok(())
+    }
+
+    /// Lets an event happen, and fails if that breaks a promise.
+    pub(super) fn step(&mut self, event: Event) -> Result<(), String> {
+        self.happen(event)?;
+        let violation = self.checker.violation.take();
+        violation.or_else(|| self.checker.transactions.violation()).map_or(Ok(()), Err)
+    }
+
+    pub(super) fn run(&mut self) -> Result<Report, String> {
+        self.begin()?;
+        self.at(2_500, Event::Fault);
+        self.at(FAULTS_MS, Event::Heal);
+        let mut looked = 0;
+        while let Some(((at, _), event)) = self.events.pop_first() {
+            self.now = at;
+            if at > FAULTS_MS + HEAL_MS && at > FAULTS_MS + self.heal_ms() {
+                break;
+            }
+            self.step(event)?;
+            if self.healed && self.now >= looked + 100 {
+                looked = self.now;
+                if self.open_ends().is_none() {
+                    return self.finish();
+                }
+            }
+        }
+        let what = self.open_ends().unwrap_or_default();
+        for machine in &self.machines {
+            self.say(|| machine.state());
+        }
+        let within = self.heal_ms();
+        Err(format!("no progress within {within} ms after everything was healed: {what}"))
+    }
+
+    /// How long the cluster has to get on. Where replicas are filled at a bounded rate, also the time that it takes one machine
+    /// to be filled with all there is, twice: what was copied may be given to another before it counts.
+    fn heal_ms(&self) -> u64 {
+        let Some(throttle) = self.plan.throttle else { return HEAL_MS };
+        let processes = self.machines.iter().filter_map(|machine| machine.process.as_ref());
+        let hosted = processes.flat_map(|process| process.partitions.values());
+        let led = hosted.filter(|hosted| hosted.replica.is_leader());
+        let bytes: u64 = led.map(|hosted| hosted.replica.log().size()).sum();
+        HEAL_MS + throttle.ms_for(2 * bytes)
+    }
+
+    fn finish(&mut self) -> Result<Report, String> {
+        self.check_logs()?;
+        self.check_transactions()?;
+        self.report.transactions = self.checker.transactions.committed();
+        self.report.elections = self.checker.elections();
+        self.report.unclean_elections = self.checker.elections.unclean_count();
+        self.report.controllers = self.checker.metadata.leaders.len() as u32;
+        self.report.acknowledged = self.checker.acknowledged();
+        self.report.deleted_topics = self.checker.topics.deleted();
+        self.report.added_partitions = self.checker.topics.added;
+        self.report.assignments = self.checker.groups.count;
+        self.report.moves = self.checker.groups.owners.moves;
+        self.report.simulated_ms = self.now;
+        Ok(self.report)
+    }
+
+    pub(super) fn happen(&mut self, event: Event) -> Result<(), String> {
+        if let Some(machine) = self.concerns(&event)
+            && self.machines[machine].paused_until > self.now()
+        {
+            // A paused machine finds what came meanwhile when it goes on.
+            let delay = self.machines[machine].paused_until - self.now();
+            self.at(delay, event);
+            return Ok(());
+        }
+        match event {
+            Event::Alarm { machine, life, alarm } => {
+                let of = &self.machines[machine];
+                if (of.life, of.alarm) == (life, alarm) {
+                    self.hand_in(machine, vec![Input::Tick])?;
+                }
+            }
+            Event::Arrives { from, to, message } => {
+                self.report.messages += 1;
+                self.arrives(from, to, message)?;
+            }
+            Event::QuorumFailed { from, to, id, why } => {
+                self.hand_in(from, vec![Input::RequestFailed { to: to as i32, id, why }])?;
+            }
+            Event::Task { machine, life, task } => {
+                let of = &self.machines[machine];
+                if of.life == life && of.process.is_some() {
+                    self.do_task(machine, task)?;
+                }
+            }
+            Event::Start(machine) => self.start(machine)?,
+            Event::Client(client) => self.client_acts(client)?,
+            Event::Admin => self.admin_acts()?,
+            Event::Note => self.note()?,
+            Event::Fault => self.fault()?,
+            Event::Repaired(machine) => self.repaired(machine),
+            Event::Straggler(machine) => self.straggler_comes(machine)?,
+            Event::Ambushed(machine) => self.ambushed(machine),
+            Event::Cut(one, other, ms) => self.cut_off(one, other, ms),
+            Event::Drain(brokers) => self.drain(brokers),
+            Event::Unregister(machine) => self.unregister_now(machine),
+            Event::Restart(_) if self.healed => {}
+            Event::Restart(machine) => self.stop(machine)?,
+            Event::Minimum(minimum) => self.data_minimum(minimum),
+            Event::Leaves(_) | Event::AnyLeader if self.healed => {}
+            Event::Leaves(machine) => self.unregister(machine),
+            Event::AnyLeader => self.elect_uncleanly(),
+            Event::PowerFails => self.lose_power(),
+            Event::WrongVoters => self.ask_for_wrong_voters()?,
+            Event::OvertakerDies(machine) => self.overtaker_dies(machine),
+            Event::Heal => self.heal()?,
+        }
+        Ok(())
+    }
+
+    /// The machine that something happens on.
+    fn concerns(&self, event: &Event) -> Option<usize> {
+        let machine = match event {
+            Event::Alarm { machine, .. } | Event::Task { machine, .. } => *machine,
+            Event::Arrives { to, .. } => *to,
+            Event::QuorumFailed { from, .. } => *from,
+            Event::Start(machine) => *machine,
+            _ => return None,
+        };
+        (machine < self.machines.len()).then_some(machine)
+    }
+
+    fn do_task(&mut self, machine: usize, task: Task) -> Result<(), String> {
+        match task {
+            Task::Apply => self.apply(machine),
+            Task::Flush(key) => self.flush(machine, key),
+            Task::Flushed(key) => self.flushed(machine, key),
+            Task::Fetch(leader) => self.fetch_round(machine, leader),
+            Task::FetchTimeout(leader, id) => self.fetch_timeout(machine, leader, id),
+            Task::WriteLowered(leader) => self.write_lowered(machine, leader),
+            Task::Cut(leader) => self.cut(machine, leader),
+            Task::PollTimeout => self.look_at_polls(machine, None),
+            Task::Retry(id) => self.retry_call(machine, id),
+            Task::Register => self.register(machine),
+            Task::Beat => self.beat(machine),
+            Task::ReportWrites => self.report_writes(machine),
+            Task::Probe => self.probe(machine),
+            Task::Isr => self.propose_isr(machine, false),
+            Task::LookAtIsrOnce => self.propose_isr(machine, true),
+            Task::LookAtIsr => {
+                let period = (super::MAX_LAG_MS / 2).clamp(50, 5_000) as u64;
+                self.task(machine, period, Task::LookAtIsr);
+                self.propose_isr(machine, true)
+            }
+            Task::Load(key) => self.load_coordinator(machine, key),
+            Task::Groups(key, epoch) => self.tick_groups(machine, key, epoch),
+            Task::LoadTransactions(key) => self.load_transactions(machine, key),
+            Task::Transactions(key, epoch) => self.wake_transactions(machine, key, epoch),
+            Task::MarkTimeout(id) => {
+                self.marked(machine, id, Err(ErrorCode::REQUEST_TIMED_OUT));
+                Ok(())
+            }
+            Task::VerifyAgain(id) => {
+                self.verify_again(machine, id);
+                Ok(())
+            }
+            Task::VerifyTimeout(id) => {
+                self.verify_timeout(machine, id);
+                Ok(())
+            }
+            Task::Duties => self.duties(machine),
+            Task::Housekeeping => self.housekeeping(machine),
+            Task::CleanNext => self.clean_next(machine),
+            Task::Compact(key) => self.compact(machine, key),
+            Task::TakeCompacted(key) => self.take_compacted(machine, key),
+            Task::WritePoints(points) => self.write_points(machine, points),
+            Task::ProduceTimeout(key) => self.produce_timeout(machine, key),
+        }
+    }
+
+    fn arrives(&mut self, from: usize, to: usize, message: Message) -> Result<(), String> {
+        if to == self.admin_address() {
+            return self.admin_hears(message);
+        }
+        if to >= self.machines.len() {
+            return self.client_hears(to - self.machines.len(), from, message);
+        }
+        if self.machines[to].process.is_none() {
+            return Ok(());
+        }
+        match message {
+            Message::QuorumRequest { .. } | Message::QuorumResponse { .. } => {
+                self.quorum_hears(from, to, message)
+            }
+            // A dead process's registration that arrives after its successor's costs eligibility, because it remembers less: safe,
+            // but a partition may be left without anybody to lead it. A connection that dies with its process hardly ever
+            // delivers one so late, so here it never does.
+            Message::Call { call: Call::Register { incarnation, .. }, .. }
+                if self.process(from).is_none_or(|process| process.incarnation != incarnation) =>
+            {
+                Ok(())
+            }
+            Message::Call { id, call } => self.propose_call(to, from, id, call),
+            Message::Reply { id, reply } => self.replied(to, id, reply),
+            Message::Fetched { id, parts } => self.fetched(to, from as i32, id, parts),
+            other => self.serve(to, from, other),
         }
     }
 }

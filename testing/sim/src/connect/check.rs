@@ -1,8 +1,7 @@
 //! What must never happen, and what must hold after healing.
 
 use super::configs::{JOBS, number};
-use super::jobs::Instance;
-use super::worker::Process;
+use super::worker::{Instance, Process};
 use super::world::{Checked, World};
 
 /// What is known of one job, over all workers.

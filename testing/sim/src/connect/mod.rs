@@ -5,12 +5,11 @@
 //! |---|---|
 //! | `plan` | the settings that a seed chooses |
 //! | `world` | time, events, the network |
-//! | `coordinator`, `requests` | the group's coordinator, its log, and its failover |
-//! | `client`, `responses` | a worker's JoinGroup, SyncGroup and heartbeats, sent as the crate `client` sends them |
-//! | `worker`, `jobs` | a worker's process: reads configs, and starts, runs and stops jobs |
+//! | `coordinator` | the group coordinator, its log and its failover |
+//! | `client` | a worker's JoinGroup, SyncGroup and Heartbeat requests |
+//! | `worker` | a worker process, which reads configs and runs jobs |
 //! | `configs` | the config topic |
-//! | `faults` | kills, restarts, pauses and partitions of up to 10 minutes, failovers, config changes |
-//! | `outage` | a run with one fault: the coordinator is away for longer than a lone worker's lease |
+//! | `faults` | kills, pauses, partitions, failovers, config changes and coordinator outages |
 //! | `check` | what must never happen, and what must hold after healing |
 //!
 //! Not simulated: a replaced coordinator that still answers heartbeats, and a JoinGroup that arrives after a later one of the
@@ -21,11 +20,7 @@ mod client;
 mod configs;
 mod coordinator;
 mod faults;
-mod jobs;
-mod outage;
 mod plan;
-mod requests;
-mod responses;
 mod worker;
 mod world;
 

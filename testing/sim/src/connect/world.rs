@@ -8,9 +8,8 @@ use groups::coordinator::WriteId;
 
 use super::check::Checker;
 use super::configs::ConfigTopic;
-use super::coordinator::Broker;
+use super::coordinator::{Broker, Caller, Request, Response};
 use super::plan::Plan;
-use super::requests::{Caller, Request, Response};
 use super::worker::Machine;
 use super::{Bug, Report};
 use crate::network::{Network, Weather};

@@ -1,11 +1,24 @@
 //! Carries out what the plan decides.
+//!
+//! What the brokers are asked to do.
+//!
+//! Replicas that move.
+//!
+//! Volumes that go, and those that are made in their place.
 
-use super::super::Action;
-use super::{Pod, World};
-use crate::safety::{Done, Order, SafetyFailure};
+use std::collections::BTreeMap;
+
+use super::super::{Action, Request};
+use super::{Claim, Pod, World};
+use crate::safety::{Copies, Done, MovesAnswer, Obstacle, Order, SafetyFailure};
 
 /// Passes that a pod needs to start.
 pub(super) const START: u8 = 2;
+
+/// What these brokers have together.
+pub(super) fn sum(ids: &[i32], of: &BTreeMap<i32, u64>) -> u64 {
+    ids.iter().filter_map(|id| of.get(id)).sum()
+}
 
 impl World {
     fn start(&mut self, id: i32) {
@@ -86,5 +99,197 @@ impl World {
             }
         }
         Ok(Done::Done)
+    }
+
+    pub(super) fn order(&mut self, order: &Order) -> Result<Done, SafetyFailure> {
+        if self.silent {
+            return Err(SafetyFailure::Unknown("no answer".into()));
+        }
+        match order {
+            Order::Evacuate(ids) => {
+                let others: Vec<i32> =
+                    self.registered.iter().copied().filter(|id| !ids.contains(id)).collect();
+                return Ok(Done::Moves(self.shift(ids, &others)));
+            }
+            Order::Spread => {
+                let all: Vec<i32> = self.registered.iter().copied().collect();
+                return Ok(Done::Moves(self.shift(&all, &all)));
+            }
+            // Not the plan's, but an eviction's, and what comes before moves.
+            Order::Drain(_) | Order::Limit(_) => {}
+            Order::RaiseFeatures if self.refuses_features => {
+                return Err(SafetyFailure::Refused("a broker does not support it".into()));
+            }
+            Order::RaiseFeatures => {
+                let version = self.pods[&self.leader].version;
+                assert!(!self.keep_features, "features are to stay as they are");
+                assert!(self.pods.values().all(|pod| pod.version == version), "not all can");
+                self.features = version;
+            }
+            Order::Resize { topic, replicas } => {
+                let there = self.registered.len();
+                let copies = usize::try_from(*replicas).unwrap();
+                if self.blocked.as_ref() == Some(topic) {
+                    return Err(SafetyFailure::Refused(format!("{topic} needs two copies")));
+                }
+                if copies > there {
+                    return Err(SafetyFailure::Refused(format!("there are {there} brokers")));
+                }
+                self.log.push(format!("{topic}: {copies}"));
+                self.own_topics.insert(topic.clone(), Copies { fewest: copies, most: copies });
+                return Ok(Done::Moves(MovesAnswer {
+                    planned: 1,
+                    moving: 1,
+                    left: 1,
+                    bytes_left: 0,
+                    blocked: Vec::new(),
+                }));
+            }
+            Order::StopMoves(ids) => self.log.push(format!("stop {ids:?}")),
+            Order::AddVoter { .. } if self.no_votes => {
+                return Err(SafetyFailure::Refused("it has not caught up".into()));
+            }
+            Order::AddVoter { id, directory_id } => {
+                let generation = self.volumes[id].generation;
+                assert_eq!(*directory_id, format!("disk-{id}-{generation}"), "it is no more");
+                assert!(self.pods.contains_key(id), "a broker that is not there votes");
+                assert!(!self.voters.contains(id), "it votes already");
+                self.voters.insert(*id);
+            }
+            Order::RemoveVoter { id, .. } => {
+                self.voters.remove(id);
+                self.lost.remove(id);
+                assert!(!self.voters.is_empty(), "nobody votes");
+                if self.leader == *id {
+                    let fit = self.voters.difference(&self.lost).next();
+                    self.leader = *fit.expect("nobody can lead");
+                }
+            }
+            Order::Unregister(id) => {
+                if self.load.get(id).is_some_and(|load| *load > 0) {
+                    return Err(SafetyFailure::Refused("replicas are left".into()));
+                }
+                self.registered.remove(id);
+            }
+        }
+        Ok(Done::Done)
+    }
+
+    /// Replicas of a broker that others can copy.
+    fn movable(&self, id: i32) -> u64 {
+        let has = |of: &BTreeMap<i32, u64>| of.get(&id).copied().unwrap_or(0);
+        has(&self.load).saturating_sub(has(&self.unelectable))
+    }
+
+    /// Moves at most two replicas from one set of brokers to the emptiest other.
+    pub(super) fn shift(&mut self, from: &[i32], to: &[i32]) -> MovesAnswer {
+        let (from, out_of_reach): (Vec<i32>, Vec<i32>) =
+            from.iter().partition(|id| !self.is_out_of_reach(**id));
+        let from = from.as_slice();
+        // Those are on their way for ever.
+        let mut moving = sum(&out_of_reach, &self.load);
+        if self.blocked.is_none() {
+            for _ in 0..2 {
+                let source = from.iter().copied().max_by_key(|id| self.movable(*id));
+                let target = to.iter().copied().min_by_key(|id| self.load.get(id).copied());
+                let (Some(source), Some(target)) = (source, target) else { break };
+                let excess = self.movable(source);
+                let spare = self.load.get(&target).copied().unwrap_or(0);
+                if excess == 0 || (from == to && excess <= spare + 1) {
+                    break;
+                }
+                *self.load.entry(source).or_default() -= 1;
+                if excess == 1 {
+                    self.sole.remove(&source);
+                }
+                *self.load.entry(target).or_default() += 1;
+                moving += 1;
+            }
+        }
+        let left =
+            if from == to { 0 } else { sum(from, &self.load) + sum(&out_of_reach, &self.load) };
+        let blocked = self.blocked.iter().map(|topic| Obstacle {
+            kind: "partition".into(),
+            topic: Some(topic.clone()),
+            message: "it needs more brokers".into(),
+        });
+        MovesAnswer {
+            planned: moving,
+            moving,
+            left,
+            bytes_left: left * 1024,
+            blocked: blocked.collect(),
+        }
+    }
+
+    /// The only volume is gone, and a person has said that everything may be lost.
+    pub(super) fn begin_anew(&mut self, id: i32) {
+        let pod = self.pods.get_mut(&id).expect("it has a pod");
+        assert!(std::mem::take(&mut pod.given_up), "nobody has asked for that");
+        self.load.insert(id, 0);
+    }
+
+    /// A volume goes, and with it everything on it.
+    pub(super) fn empty(&mut self, id: i32, claim_uid: &str, half: bool) {
+        let others = self.down().into_iter().filter(|other| *other != id).count();
+        let works = !self.down().contains(&id);
+        let alone = self.has_alone(id);
+        let only = self.pods.len() == 1;
+        let claim = self.volumes.get_mut(&id).expect("it has a volume");
+        assert_eq!(claim_uid, format!("{id}-{}", claim.generation), "it is another volume");
+        assert!(!works || others == 0, "{id} is emptied while another is down");
+        assert!(!alone || claim.request == Some(Request::Anyway), "{id} is the only one");
+        assert!(only || !self.voters.contains(&id), "{id} is emptied while it votes");
+        assert!(only || self.pods[&id].joins, "{id} would found another cluster");
+        claim.deleted = true;
+        self.log.push(format!("empty {id}"));
+        if !half {
+            let pod = self.pods.get_mut(&id).expect("it has a pod");
+            (pod.holds, pod.crashing, pod.starting) = (false, false, START);
+        }
+    }
+
+    /// Kubernetes deletes claims that no pod holds.
+    pub(super) fn collect_claims(&mut self) {
+        for (id, pod) in &self.pods {
+            let Some(claim) = self.volumes.get_mut(id) else { continue };
+            claim.gone |= claim.deleted && !pod.holds;
+        }
+        let is_there = |id: &i32| self.pods.contains_key(id) || self.ending.contains_key(id);
+        for (_, claim) in self.volumes.iter_mut().filter(|(id, _)| !is_there(id)) {
+            // Nobody misses that of a broker that has been removed: if one of its id is made, it gets an empty one.
+            if claim.deleted {
+                *claim = Claim { generation: claim.generation + 1, ..Claim::default() };
+            }
+        }
+    }
+
+    /// The operator makes claims anew.
+    pub(super) fn make_claims(&mut self) {
+        if self.no_claims {
+            return;
+        }
+        let ids = self.pods.keys().copied().filter(|id| !self.is_withheld(*id)).collect::<Vec<_>>();
+        for (id, pod) in self.pods.iter_mut().filter(|(id, _)| ids.contains(id)) {
+            let Some(claim) = self.volumes.get_mut(id) else { continue };
+            if claim.gone {
+                let generation = claim.generation + 1;
+                *claim = Claim { generation, ..Claim::default() };
+                (pod.holds, pod.starting) = (true, START);
+                self.registered.remove(id);
+                if self.sole.remove(id) {
+                    self.unelectable.insert(*id, 1);
+                }
+                if self.voters.len() > 1 && self.voters.contains(id) {
+                    self.lost.insert(*id);
+                    if self.leader == *id {
+                        let fit = self.voters.difference(&self.lost).next();
+                        self.leader = *fit.expect("somebody can lead");
+                    }
+                }
+                let others = self.load.values().sum::<u64>();
+                self.behind.insert(*id, others.min(3));
+            }
+        }
     }
 }

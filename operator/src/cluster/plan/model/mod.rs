@@ -2,15 +2,9 @@
 //! anywhere. It checks, at every action, what must never happen.
 
 mod actions;
-mod answers;
-mod losses;
-mod moves;
-mod orders;
 mod parts;
 mod passes;
 mod situation;
-mod turns;
-mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};
 

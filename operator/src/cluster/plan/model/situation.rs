@@ -1,7 +1,16 @@
 //! What the operator sees.
+//!
+//! What the brokers answer.
+//!
+//! What the cluster can do without.
 
 use super::super::{OwnTopic, Seen, Situation, Volume};
-use super::{Pod, World};
+use super::actions::sum;
+use super::{Claim, Pod, World};
+use crate::safety::{
+    Answer, FeatureAnswer, FeaturesAnswer, Obstacle, Question, QuorumAnswer, QuorumMember,
+    ReplicasAnswer, RestartAnswer, SafetyFailure,
+};
 use crate::workload::PodState;
 
 impl World {
@@ -74,5 +83,162 @@ impl World {
         let gone = self.volumes.get(&id).is_some_and(|claim| claim.gone);
         let unseen = self.scaling.replacing.as_ref().is_none_or(|replacing| replacing.id != id);
         gone && self.founded && (!self.pods[&id].joins || unseen)
+    }
+
+    pub(super) fn answer(&self, question: &Question) -> Result<Answer, SafetyFailure> {
+        if self.silent {
+            return Err(SafetyFailure::Unknown("no answer".into()));
+        }
+        if self.leaderless {
+            return Err(SafetyFailure::Leaderless("the metadata quorum has no leader".into()));
+        }
+        Ok(match question {
+            Question::Restart(ids) => {
+                let reasons = self.obstacles(ids);
+                Answer::Restart(RestartAnswer {
+                    safe: reasons.is_empty(),
+                    reasons,
+                    controller: Some(self.leader),
+                    ..Default::default()
+                })
+            }
+            Question::Replicas(ids) => Answer::Replicas(self.replicas_on(ids)),
+            Question::Quorum => Answer::Quorum(self.quorum()),
+            Question::Proposal | Question::Bandwidth => panic!("only a Rebalance asks for it"),
+            Question::Registered => {
+                Answer::Registered(self.registered.difference(&self.fenced).copied().collect())
+            }
+            Question::Copies(topic) => Answer::Copies(self.own_topics.get(topic).copied()),
+            Question::Features if self.old_release => {
+                return Err(SafetyFailure::Unknown("404 Not Found".into()));
+            }
+            Question::Features => Answer::Features(self.features()),
+            Question::Recovery(id) => {
+                Answer::Recovery(self.pods.get(id).is_some_and(|pod| pod.recovering))
+            }
+        })
+    }
+
+    fn replicas_on(&self, ids: &[i32]) -> ReplicasAnswer {
+        let left = sum(ids, &self.load);
+        let unelectable = sum(ids, &self.unelectable);
+        ReplicasAnswer {
+            replicas: left,
+            // They are on their way until there is an election.
+            moving: unelectable,
+            bytes_left: left * 1024,
+            behind: (!self.old_release).then(|| {
+                let all = if self.counts_all_as_behind { unelectable } else { 0 };
+                sum(ids, &self.behind) + all
+            }),
+            unelectable: (!self.old_release && !self.counts_all_as_behind).then_some(unelectable),
+            unelectable_topics: vec!["orders".into()],
+            sole: (!self.old_release)
+                .then(|| ids.iter().filter(|id| self.has_alone(**id)).count() as u64),
+            sole_topics: vec!["orders".into()],
+            topics: self.blocked.iter().cloned().collect(),
+            ..ReplicasAnswer::default()
+        }
+    }
+
+    fn features(&self) -> FeaturesAnswer {
+        let feature = FeatureAnswer {
+            name: "transaction.version".into(),
+            level: i16::try_from(self.features).unwrap(),
+            highest: i16::try_from(self.pods[&self.leader].version).unwrap(),
+        };
+        FeaturesAnswer { features: vec![feature] }
+    }
+
+    fn quorum(&self) -> QuorumAnswer {
+        // What is no more is listed for some minutes, and first.
+        let gone = |(id, claim): (&i32, &Claim)| {
+            let former = |generation| QuorumMember {
+                id: *id,
+                directory_id: format!("disk-{id}-{generation}"),
+                lag: Some(0),
+                last_caught_up_ms: Some(90_000),
+            };
+            (0..claim.generation).map(former).collect::<Vec<_>>()
+        };
+        let gone = self.volumes.iter().flat_map(gone);
+        let disk = |disk: &str, id: &i32| QuorumMember {
+            id: *id,
+            directory_id: match self.volumes.get(id) {
+                Some(claim) => format!("{disk}-{id}-{}", claim.generation),
+                None => format!("{disk}-{id}"),
+            },
+            lag: Some(0),
+            last_caught_up_ms: Some(if disk == "old" { 90_000 } else { 200 }),
+        };
+        let voter = |id| disk(if self.lost.contains(id) { "old" } else { "disk" }, id);
+        let votes = |id: &&i32| self.voters.contains(id) && !self.lost.contains(id);
+        let observers = self.registered.iter().filter(|id| !votes(id));
+        QuorumAnswer {
+            high_watermark: 1_000,
+            leader: Some(self.leader),
+            voters: self.voters.iter().map(voter).collect(),
+            observers: gone.chain(observers.map(|id| disk("disk", id))).collect(),
+        }
+    }
+
+    pub(crate) fn down(&self) -> Vec<i32> {
+        let down = |(_, pod): &(&i32, &Pod)| {
+            pod.starting > 0 || pod.crashing || pod.recovering || !pod.holds
+        };
+        self.pods.iter().filter(down).map(|(id, _)| *id).collect()
+    }
+
+    /// Whether the quorum lives on without these, as a strict judge sees it who knows no exception.
+    pub(super) fn majority_without(&self, ids: &[i32]) -> bool {
+        let votes = |id: &&i32| !ids.contains(id) && !self.lost.contains(id);
+        let rest = self.voters.iter().filter(votes).count();
+        rest * 2 > self.voters.len()
+    }
+
+    /// What stands in the way of stopping these together.
+    pub(super) fn obstacles(&self, ids: &[i32]) -> Vec<Obstacle> {
+        let others_work = self.down().iter().all(|id| ids.contains(id))
+            && self.behind.iter().all(|(id, left)| *left == 0 || ids.contains(id));
+        let has_pair = self.pairs.iter().any(|pair| pair.iter().all(|id| ids.contains(id)));
+        // Others wait for records that only a broker has which is gone.
+        let can_copy = !self.sole.iter().any(|id| self.is_out_of_reach(*id));
+        let kinds = [
+            ("partition", others_work && !has_pair && can_copy),
+            ("quorum", self.majority_without(ids)),
+        ];
+        let obstacle = |(kind, _): (&str, bool)| Obstacle {
+            kind: kind.into(),
+            topic: None,
+            message: "a replica is behind".into(),
+        };
+        kinds.into_iter().filter(|(_, is_fine)| !is_fine).map(obstacle).collect()
+    }
+
+    /// Whether nobody else who works has everything that a broker has.
+    pub(super) fn has_alone(&self, id: i32) -> bool {
+        let others = || self.pods.keys().filter(|other| **other != id);
+        let has_all = |other: &i32| {
+            self.has_volume(*other) && self.behind.get(other).is_none_or(|left| *left == 0)
+        };
+        let is_unelectable = self.unelectable.get(&id).is_some_and(|replicas| *replicas > 0);
+        self.sole.contains(&id) || is_unelectable || !others().any(has_all)
+    }
+
+    fn has_volume(&self, id: i32) -> bool {
+        let (claim, pod) = (&self.volumes[&id], &self.pods[&id]);
+        !claim.lost && (!claim.deleted || pod.holds)
+    }
+
+    /// Whether the cluster gets over the loss of a broker's disk: others have everything, and enough votes.
+    pub(crate) fn can_lose(&self, id: i32) -> bool {
+        let is_gone = |other: &i32| *other == id || !self.has_volume(*other);
+        let gone: Vec<i32> = self.pods.keys().copied().filter(is_gone).collect();
+        !self.has_alone(id) && self.majority_without(&gone)
+    }
+
+    /// Whether what a broker has alone cannot be copied, as the broker is gone.
+    pub(super) fn is_out_of_reach(&self, id: i32) -> bool {
+        self.sole.contains(&id) && !self.pods.contains_key(&id)
     }
 }

@@ -1,0 +1,389 @@
+//! Requests that modify the registry.
+//!
+//! A new version of a subject.
+//!
+//! Soft deletes, which hide versions and keep their ids readable, and permanent ones, which come after them.
+//!
+//! Configs and modes: of the whole registry (the subject `None`), and of subjects, whose own ones win.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+use super::query::Prepared;
+use super::{Candidate, Decision, Definition, Key, Record, Selector, Shown, State, Version};
+use crate::error::Refusal;
+use crate::format::Level;
+
+/// The longest record of a schema. With its key it fits into the megabyte that brokers take by default.
+const MAX_RECORD_BYTES: usize = 1_000_000;
+
+impl Version {
+    pub(super) fn key(&self) -> Key {
+        Key::Schema { subject: self.subject.clone(), version: self.version }
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Config {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) normalize: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) compatibility_level: Option<Level>,
+    /// What another registry has stored beyond that. It is kept and shown, and has no effect.
+    #[serde(flatten)]
+    pub(crate) others: Map<String, Value>,
+}
+
+impl Config {
+    pub(super) fn without_subject(mut self) -> Config {
+        self.others.retain(|key, value| {
+            !value.is_null() && !matches!(key.as_str(), "subject" | "offset" | "ts")
+        });
+        self
+    }
+
+    /// The same, with what it leaves open taken from `other`.
+    fn or(mut self, other: Option<&Config>) -> Config {
+        let Some(other) = other else { return self };
+        self.normalize = self.normalize.or(other.normalize);
+        self.compatibility_level = self.compatibility_level.or(other.compatibility_level);
+        for (key, value) in &other.others {
+            self.others.entry(key).or_insert_with(|| value.clone());
+        }
+        self
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+pub(crate) enum Mode {
+    #[default]
+    Readwrite,
+    Readonly,
+    /// Of the whole registry, it wins over the modes of subjects.
+    ReadonlyOverride,
+    /// Clients name ids and versions.
+    Import,
+    /// Only in records of another registry, which sent writes elsewhere. It takes none here.
+    Forward,
+}
+
+fn owned(subject: Option<&str>) -> Option<String> {
+    subject.map(str::to_owned)
+}
+
+impl State {
+    /// The version that makes a registration needless, in any mode.
+    pub(crate) fn registered(&self, candidate: &Candidate) -> Result<&Version, Refusal> {
+        self.existing(candidate, &self.prepare(candidate)?).ok_or(Refusal::NoSchema)
+    }
+
+    fn existing(&self, candidate: &Candidate, prepared: &Prepared) -> Option<&Version> {
+        self.matches(&candidate.subject, prepared).find(|found| {
+            !found.deleted
+                && candidate.id.is_none_or(|id| id == found.id)
+                && candidate.version.is_none_or(|version| version == found.version)
+        })
+    }
+
+    pub(crate) fn register(&self, candidate: &Candidate) -> Result<Decision<Version>, Refusal> {
+        let subject = &candidate.subject;
+        let prepared = self.prepare(candidate)?;
+        if let Some(existing) = self.existing(candidate, &prepared) {
+            return Ok(Decision { records: Vec::new(), answer: existing.clone() });
+        }
+        self.check_writable(subject)?;
+        let (id, version) = match (self.mode(Some(subject)), candidate.id) {
+            (Mode::Import, Some(id)) => self.admit_import(candidate, id, &prepared.definition)?,
+            (Mode::Import, None) => {
+                let why = format!("Subject {subject} is in import mode: give the schema's id");
+                return Err(Refusal::NotPermitted(why));
+            }
+            (_, Some(_)) => {
+                let why = format!("Subject {subject} is not in import mode: leave out the id");
+                return Err(Refusal::NotPermitted(why));
+            }
+            (_, None) => self.admit(candidate, &prepared)?,
+        };
+        let new = Version {
+            subject: subject.clone(),
+            version,
+            id,
+            definition: Arc::new(prepared.definition),
+            deleted: false,
+            others: Map::new(),
+        };
+        let record = Record::schema(&new);
+        let bytes = record.value.as_ref().map_or(0, |value| value.len());
+        if bytes > MAX_RECORD_BYTES {
+            return Err(Refusal::InvalidSchema(format!(
+                "it takes {bytes} bytes, and {MAX_RECORD_BYTES} can be stored; split it by references"
+            )));
+        }
+        let mut records = vec![record];
+        // A schema that comes back takes the place of its soft deleted versions.
+        for old in self.versions(subject, Shown::Deleted) {
+            if old.id == id && old.version < version && self.referrers(old).next().is_none() {
+                records.extend(self.tombstones(&old.key()));
+            }
+        }
+        Ok(Decision { records, answer: new })
+    }
+
+    /// The id and the version of a schema that passes all checks.
+    fn admit(&self, candidate: &Candidate, prepared: &Prepared) -> Result<(i32, i32), Refusal> {
+        let subject = &candidate.subject;
+        if let Some(flaw) = prepared.parsed.flaw() {
+            return Err(Refusal::InvalidSchema(flaw.to_string()));
+        }
+        for to in &prepared.definition.references {
+            if self.entry(&to.subject, to.version).is_some_and(|target| target.deleted) {
+                let why = format!("the reference '{}' names a version that is deleted", to.name);
+                return Err(Refusal::InvalidSchema(why));
+            }
+        }
+        let version = self.next_version(subject)?;
+        if candidate.version.is_some_and(|asked| asked != version) {
+            let why =
+                format!("the next version of '{subject}' is {version}; others need import mode");
+            return Err(Refusal::InvalidSchema(why));
+        }
+        let details = self.objections(subject, &prepared.parsed);
+        if !details.is_empty() {
+            return Err(Refusal::Incompatible { subject: subject.clone(), details });
+        }
+        // In the topic of another registry an id may stand for two schemas, of which only one is returned.
+        let mut known = self.ids.get(&prepared.definition).into_iter().flatten().copied();
+        let id = known
+            .find(|id| self.by_id(*id) == Ok(&prepared.definition))
+            .or(self.max_id.checked_add(1))
+            .ok_or_else(|| Refusal::NotPermitted("all ids are used up".to_owned()))?;
+        Ok((id, version))
+    }
+
+    /// An import is not checked for compatibility, but changes the meaning of no id and of no version.
+    fn admit_import(
+        &self,
+        candidate: &Candidate,
+        id: i32,
+        definition: &Definition,
+    ) -> Result<(i32, i32), Refusal> {
+        let is_free = match (self.by_id(id), self.retired.get(&id)) {
+            (Ok(known), _) => {
+                known == definition
+                    || self.parse(known).is_ok_and(|own| known.in_form(&own, false) == *definition)
+            }
+            (_, Some(retired)) => retired.fingerprint == self.fingerprint(definition),
+            _ => true,
+        };
+        if !is_free {
+            let why = format!(
+                "Overwrite new schema with id {id} is not permitted: another schema has or had that id"
+            );
+            return Err(Refusal::NotPermitted(why));
+        }
+        let subject = &candidate.subject;
+        let version = candidate.version.map_or_else(|| self.next_version(subject), Ok)?;
+        match self.entry(subject, version) {
+            Some(taken) if taken.id != id => Err(Refusal::NotPermitted(format!(
+                "Version {version} of '{subject}' has the schema {}: delete it permanently first",
+                taken.id
+            ))),
+            _ => Ok((id, version)),
+        }
+    }
+
+    fn next_version(&self, subject: &str) -> Result<i32, Refusal> {
+        let last = self.versions(subject, Shown::All).next_back().map_or(0, |last| last.version);
+        let used_up = || Refusal::NotPermitted(format!("all versions of '{subject}' are used up"));
+        // Another registry may have removed a version that a soft deleted one still refers to.
+        let is_free = |next: &i32| !self.referrers.contains_key(&(subject.to_owned(), *next));
+        (last..i32::MAX).map(|before| before + 1).find(is_free).ok_or_else(used_up)
+    }
+
+    /// The answer is the number of the version.
+    pub(crate) fn delete_version(
+        &self,
+        subject: &str,
+        selector: Selector,
+        permanent: bool,
+    ) -> Result<Decision<i32>, Refusal> {
+        let is_live = selector == Selector::Latest && !permanent;
+        let found =
+            self.version(subject, selector, if is_live { Shown::Live } else { Shown::All })?;
+        self.check_writable(subject)?;
+        let answer = found.version;
+        let records = match (permanent, found.deleted) {
+            (true, true) => self.erase(&[found])?,
+            (true, false) => {
+                return Err(Refusal::VersionNotSoftDeleted(subject.to_owned(), answer));
+            }
+            (false, true) => return Err(Refusal::VersionSoftDeleted(subject.to_owned(), answer)),
+            (false, false) => {
+                self.check_unreferenced(found, |referrer| !referrer.deleted)?;
+                let mut records = vec![Record::schema(&Version { deleted: true, ..found.clone() })];
+                if self.versions(subject, Shown::Live).nth(1).is_none() {
+                    records.extend(self.forget_settings(subject));
+                }
+                records
+            }
+        };
+        Ok(Decision { records, answer })
+    }
+
+    /// The answer is the numbers of the versions.
+    pub(crate) fn delete_subject(
+        &self,
+        subject: &str,
+        permanent: bool,
+    ) -> Result<Decision<Vec<i32>>, Refusal> {
+        let last = self.version(subject, Selector::Latest, Shown::All)?.version;
+        self.check_writable(subject)?;
+        let shown = if permanent { Shown::All } else { Shown::Live };
+        let versions: Vec<_> = self.versions(subject, shown).collect();
+        let records = match (permanent, self.has(subject, Shown::Live)) {
+            (true, false) => self.erase(&versions)?,
+            (true, true) => return Err(Refusal::SubjectNotSoftDeleted(subject.to_owned())),
+            (false, false) => return Err(Refusal::SubjectSoftDeleted(subject.to_owned())),
+            (false, true) => {
+                for version in &versions {
+                    self.check_unreferenced(version, |by| !by.deleted && by.subject != subject)?;
+                }
+                [vec![Record::delete_subject(subject, last)], self.forget_settings(subject)]
+                    .concat()
+            }
+        };
+        Ok(Decision { records, answer: versions.iter().map(|version| version.version).collect() })
+    }
+
+    /// Removes versions of one subject, which are in order. Soft deleted referrers count too: their ids are still read.
+    fn erase(&self, versions: &[&Version]) -> Result<Vec<Record>, Refusal> {
+        let stays = |other: &Version| {
+            let found = versions.binary_search_by_key(&other.version, |version| version.version);
+            !found.is_ok_and(|index| versions[index].subject == other.subject)
+        };
+        let mut retired = BTreeMap::new();
+        for version in versions {
+            self.check_unreferenced(version, stays)?;
+            if !self.uses(version.id).any(stays) {
+                retired.insert(version.id, self.fingerprint(&version.definition));
+            }
+        }
+        let retired = retired.iter().map(|(id, fingerprint)| Record::retired_id(*id, fingerprint));
+        Ok(retired.chain(versions.iter().flat_map(|v| self.tombstones(&v.key()))).collect())
+    }
+
+    fn check_unreferenced(
+        &self,
+        version: &Version,
+        counts: impl Fn(&Version) -> bool,
+    ) -> Result<(), Refusal> {
+        let ids: Vec<_> = self.referrers(version).filter(|by| counts(by)).map(|by| by.id).collect();
+        if ids.is_empty() {
+            return Ok(());
+        }
+        Err(Refusal::Referenced { subject: version.subject.clone(), version: version.version, ids })
+    }
+
+    /// The config that counts.
+    pub(crate) fn config(&self, subject: Option<&str>) -> Config {
+        let default = Config { compatibility_level: Some(self.default_level), ..Config::default() };
+        let own = self.configs.get(&owned(subject)).cloned().unwrap_or_default();
+        own.or(self.configs.get(&None)).or(Some(&default))
+    }
+
+    pub(crate) fn own_config(&self, subject: &str) -> Result<&Config, Refusal> {
+        self.configs.get(&owned(Some(subject))).ok_or_else(|| Refusal::NoConfig(subject.to_owned()))
+    }
+
+    pub(super) fn level(&self, subject: &str) -> Level {
+        self.config(Some(subject)).compatibility_level.unwrap_or_default()
+    }
+
+    pub(super) fn normalizes(&self, subject: &str) -> bool {
+        self.config(Some(subject)).normalize == Some(true)
+    }
+
+    /// Sets what `change` names, and keeps the rest.
+    pub(crate) fn set_config(
+        &self,
+        subject: Option<&str>,
+        change: Config,
+    ) -> Result<Decision<()>, Refusal> {
+        self.check_mode(subject)?;
+        let config = change.or(self.configs.get(&owned(subject)));
+        Ok(Decision { records: vec![Record::config(subject, &config)], answer: () })
+    }
+
+    /// The answer is the config that counted before.
+    pub(crate) fn delete_config(&self, subject: Option<&str>) -> Result<Decision<Config>, Refusal> {
+        self.check_mode(subject)?;
+        if let Some(subject) = subject {
+            self.own_config(subject).map_err(|_| Refusal::NoSubject(subject.to_owned()))?;
+        }
+        let records = self.tombstones(&Key::Config { subject: owned(subject) }).collect();
+        Ok(Decision { records, answer: self.config(subject) })
+    }
+
+    /// The mode that counts.
+    pub(crate) fn mode(&self, subject: Option<&str>) -> Mode {
+        match self.modes.get(&None).copied().unwrap_or_default() {
+            Mode::ReadonlyOverride => Mode::ReadonlyOverride,
+            global => self.modes.get(&owned(subject)).copied().unwrap_or(global),
+        }
+    }
+
+    pub(crate) fn own_mode(&self, subject: &str) -> Result<Mode, Refusal> {
+        let own = self.modes.get(&owned(Some(subject))).copied();
+        own.ok_or_else(|| Refusal::NoMode(subject.to_owned()))
+    }
+
+    pub(crate) fn set_mode(
+        &self,
+        subject: Option<&str>,
+        mode: Mode,
+        force: bool,
+    ) -> Result<Decision<()>, Refusal> {
+        let begins_import = mode == Mode::Import && self.mode(subject) != Mode::Import;
+        if begins_import && !force && self.within(subject).any(|version| !version.deleted) {
+            let why = "Cannot import since found existing subjects: delete them, or set force=true";
+            return Err(Refusal::NotPermitted(why.to_owned()));
+        }
+        Ok(Decision { records: vec![Record::mode(subject, mode)], answer: () })
+    }
+
+    /// The answer is the mode that was set.
+    pub(crate) fn delete_mode(&self, subject: Option<&str>) -> Result<Decision<Mode>, Refusal> {
+        let answer = match subject {
+            Some(name) => self.own_mode(name).map_err(|_| Refusal::NoSubject(name.to_owned()))?,
+            None => self.mode(None),
+        };
+        let records = self.tombstones(&Key::Mode { subject: owned(subject) }).collect();
+        Ok(Decision { records, answer })
+    }
+
+    /// Removes the config and the mode of a subject that is deleted.
+    pub(super) fn forget_settings(&self, subject: &str) -> Vec<Record> {
+        let subject = Some(subject.to_owned());
+        let config =
+            self.configs.contains_key(&subject).then(|| Key::Config { subject: subject.clone() });
+        let mode = self.modes.contains_key(&subject).then_some(Key::Mode { subject });
+        config.iter().chain(&mode).flat_map(|key| self.tombstones(key)).collect()
+    }
+
+    pub(super) fn check_writable(&self, subject: &str) -> Result<(), Refusal> {
+        self.check_mode(Some(subject))
+    }
+
+    fn check_mode(&self, subject: Option<&str>) -> Result<(), Refusal> {
+        if matches!(self.mode(subject), Mode::Readwrite | Mode::Import) {
+            return Ok(());
+        }
+        let who = subject.map_or("The registry".to_owned(), |name| format!("Subject {name}"));
+        Err(Refusal::NotPermitted(format!("{who} is in read-only mode")))
+    }
+}

@@ -1,0 +1,564 @@
+//! Replication between leaders and followers.
+//!
+//! Following, as `broker::replication::fetcher` does it: one request after another to each leader.
+//!
+//! What a follower takes of a leader's answer.
+//!
+//! Logs that a follower cuts or begins anew because its leader has others. As in `broker::partition::following`, the lock is let go
+//! between the steps, and who has hundreds of them is busy for long: anything may happen meanwhile.
+//!
+//! Who is in sync: leaders' proposals on their way to the controller, as `broker::replication::isr` sends them.
+//!
+//! Throttles of replication, as `broker::throttle` applies what [`replica::throttle`] decides.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use protocol::ErrorCode;
+use quorum::controller::IsrChange;
+use quorum::image::PartitionImage;
+use replica::throttle::{Allowance, ByteRate, Limits, Marks, ThrottledReplicas, UNLIMITED};
+use replica::{
+    FetchPosition, FromLeader, IsrOutcome, IsrProposal, NextFetch, TakeError, Truncation,
+};
+use storage::Writes;
+use storage::log::AppendError;
+
+use super::Mistake;
+use super::controller::Purpose;
+use super::event::Task;
+use super::hosted::Hosted;
+use super::message::{Call, Key, Message, Part, Reply};
+use super::world::World;
+
+/// Longest wait for an answer.
+const FETCH_TIMEOUT_MS: u64 = 400;
+/// Pause before a partition is asked for again that could not be fetched.
+pub(super) const BACKOFF_MS: u64 = 40;
+/// Longest wait for this machine's own disk before a fetch goes out without those partitions that are not flushed.
+const FLUSH_WAIT_MS: u64 = 500;
+/// How long a step takes at most when the disk has much else to do.
+const LONG_STEP_MS: u64 = 700;
+/// Longest wait for an answer, a change of controller included.
+const ISR_TIMEOUT_MS: u64 = 2_000;
+/// Pause after proposals without effect.
+const ISR_BACKOFF_MS: u64 = 50;
+
+/// Fetches from one leader.
+#[derive(Debug, Default)]
+pub(super) struct Fetcher {
+    /// The request that is under way, and what it asked for.
+    pub(super) asked: Option<(u64, Vec<(Key, FetchPosition)>)>,
+    /// Since when it waits for this machine's own disk.
+    flushes_since: Option<u64>,
+    /// What is left of an answer, behind a log that is being cut.
+    pub(super) rest: VecDeque<(Key, FetchPosition, Part)>,
+    pub(super) cut: Option<(Key, Truncation)>,
+}
+
+impl Fetcher {
+    /// Nothing is asked before the last answer is dealt with.
+    fn is_busy(&self) -> bool {
+        self.asked.is_some() || self.cut.is_some()
+    }
+}
+
+/// What an administrator has set.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Throttle {
+    bytes_per_second: u64,
+    /// For all replicas (Kafka's lists with `*`), and not only for those that a reassignment adds.
+    listed: bool,
+}
+
+impl Throttle {
+    pub(super) fn of(random: &mut fastrand::Rng) -> Self {
+        Self { bytes_per_second: [15_000, 40_000][random.usize(..2)], listed: random.bool() }
+    }
+
+    /// How long so many bytes take.
+    pub(super) fn ms_for(self, bytes: u64) -> u64 {
+        bytes * 1_000 / self.bytes_per_second
+    }
+
+    /// What it means for a partition on a node.
+    pub(super) fn marks(
+        throttle: Option<Self>,
+        node: i32,
+        index: i32,
+        of: &PartitionImage,
+    ) -> Marks {
+        let Some(throttle) = throttle else { return Marks::default() };
+        let text = if throttle.listed { "*" } else { "" };
+        let list = ThrottledReplicas::parse(text);
+        Marks::of((node, index), (&list, &list), &Arc::clone(&of.adding_replicas))
+    }
+}
+
+/// The limits of one direction of a broker.
+#[derive(Debug)]
+pub(super) struct Rates {
+    listed: ByteRate,
+    adding: ByteRate,
+}
+
+impl Rates {
+    pub(super) fn new(throttle: Option<Throttle>, now_ms: u64) -> Self {
+        let rate = |listed: bool| {
+            let of = throttle.filter(|throttle| throttle.listed == listed);
+            ByteRate::new(of.map_or(UNLIMITED, |throttle| throttle.bytes_per_second), now_ms)
+        };
+        Self { listed: rate(true), adding: rate(false) }
+    }
+
+    pub(super) fn allowance(&mut self, limits: Limits, now_ms: u64) -> Allowance {
+        let mut least = Allowance::Bytes(u64::MAX);
+        if limits.listed {
+            least = least.and(self.listed.allowance(now_ms));
+        }
+        if limits.adding {
+            least = least.and(self.adding.allowance(now_ms));
+        }
+        least
+    }
+
+    pub(super) fn took(&mut self, limits: Limits, bytes: usize, now_ms: u64) {
+        if limits.listed {
+            self.listed.took(bytes as u64, now_ms);
+        }
+        if limits.adding {
+            self.adding.took(bytes as u64, now_ms);
+        }
+    }
+}
+
+impl World {
+    /// Sends the next request to a leader, unless one is under way.
+    pub(super) fn fetch_round(&mut self, machine: usize, leader: i32) -> Result<(), String> {
+        let now = self.now();
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        if process.broker_epoch < 0 || leader < 0 {
+            return Ok(());
+        }
+        if process.gate.lock().writes() != Writes::Open {
+            // Asked again when there is room.
+            return Ok(());
+        }
+        if process.fetchers.get(&leader).is_some_and(Fetcher::is_busy) {
+            return Ok(());
+        }
+        let mono = self.machines[machine].mono(now);
+        let (mut parts, mut flushes, mut backs_off) = (Vec::new(), Vec::new(), false);
+        let (mut limited, mut pause) = (false, None::<u64>);
+        let Some(process) = &self.machines[machine].process else { return Ok(()) };
+        for (key, hosted) in &process.partitions {
+            if hosted.replica.assignment().leader != leader {
+                continue;
+            }
+            if hosted.failing.1 > now {
+                backs_off = true;
+                continue;
+            }
+            match hosted.replica.next_fetch() {
+                NextFetch::From(position) => {
+                    let limits = self.limits_of_taking(hosted, machine);
+                    // Another partition of the same request may have been given what may go.
+                    let wait_ms = match process.taking.lock().allowance(limits, mono) {
+                        Allowance::After(ms) => Some(ms),
+                        Allowance::Bytes(bytes) => {
+                            let second = bytes < u64::MAX && std::mem::replace(&mut limited, true);
+                            second.then_some(1)
+                        }
+                    };
+                    match wait_ms {
+                        Some(ms) => pause = Some(pause.map_or(ms, |least| least.min(ms))),
+                        None => parts.push((*key, position)),
+                    }
+                }
+                NextFetch::AfterFlush => flushes.push(*key),
+                NextFetch::None => {}
+            }
+        }
+        if let Some(ms) = pause {
+            self.report.held_back += 1;
+            if !self.has(Mistake::PauseNeverEnds) {
+                self.task(machine, ms, Task::Fetch(leader));
+            }
+        }
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        let fetcher = process.fetchers.entry(leader).or_default();
+        let waits = if flushes.is_empty() {
+            fetcher.flushes_since = None;
+            false
+        } else {
+            now < *fetcher.flushes_since.get_or_insert(now) + FLUSH_WAIT_MS
+        };
+        for key in flushes {
+            // The flush's end wakes this fetcher again.
+            self.request_flush(machine, key);
+        }
+        if waits {
+            self.task(machine, FLUSH_WAIT_MS, Task::Fetch(leader));
+            return Ok(());
+        }
+        if backs_off {
+            self.task(machine, BACKOFF_MS, Task::Fetch(leader));
+        }
+        if parts.is_empty() {
+            return Ok(());
+        }
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        let id = process.id();
+        let broker_epoch = process.broker_epoch;
+        let fetcher = process.fetchers.entry(leader).or_default();
+        fetcher.asked = Some((id, parts.clone()));
+        self.task(machine, FETCH_TIMEOUT_MS, Task::FetchTimeout(leader, id));
+        self.send(machine, leader as usize, Message::Fetch { id, broker_epoch, parts });
+        Ok(())
+    }
+
+    pub(super) fn fetch_timeout(
+        &mut self,
+        machine: usize,
+        leader: i32,
+        id: u64,
+    ) -> Result<(), String> {
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        let Some(fetcher) = process.fetchers.get_mut(&leader) else { return Ok(()) };
+        if fetcher.asked.as_ref().is_some_and(|(asked, _)| *asked == id) {
+            fetcher.asked = None;
+            return self.fetch_round(machine, leader);
+        }
+        Ok(())
+    }
+
+    pub(super) fn fetched(
+        &mut self,
+        machine: usize,
+        leader: i32,
+        id: u64,
+        parts: Vec<(Key, Part)>,
+    ) -> Result<(), String> {
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        let Some(fetcher) = process.fetchers.get_mut(&leader) else { return Ok(()) };
+        let Some((_, asked)) = fetcher.asked.take_if(|(asked, _)| *asked == id) else {
+            return Ok(());
+        };
+        let position = |key: &Key| asked.iter().find(|(of, _)| of == key).map(|of| of.1);
+        let asked_for =
+            parts.into_iter().filter_map(|(key, part)| Some((key, position(&key)?, part)));
+        fetcher.rest = asked_for.collect();
+        self.take_rest(machine, leader)
+    }
+
+    /// Takes an answer up to the next log that has to be cut; then asks for more.
+    pub(super) fn take_rest(&mut self, machine: usize, leader: i32) -> Result<(), String> {
+        loop {
+            let Some(process) = self.process(machine) else { return Ok(()) };
+            let fetcher = process.fetchers.entry(leader).or_default();
+            let Some((key, position, part)) = fetcher.rest.pop_front() else { break };
+            if let Some(truncation) = self.take_part(machine, key, position, part)?
+                && self.begin_cut(machine, leader, key, truncation)
+            {
+                return Ok(());
+            }
+        }
+        self.task(machine, 1, Task::Fetch(leader));
+        Ok(())
+    }
+
+    /// Takes one partition's part, and gives the cut that it asks for.
+    fn take_part(
+        &mut self,
+        machine: usize,
+        key: Key,
+        position: FetchPosition,
+        part: Part,
+    ) -> Result<Option<Truncation>, String> {
+        let (now, (_, wall)) = (self.now(), self.clocks(machine));
+        let mono = self.machines[machine].mono(now);
+        let known = self.machines[machine].process.as_ref();
+        let Some(hosted) = known.and_then(|process| process.partitions.get(&key)) else {
+            return Ok(None);
+        };
+        let limits = self.limits_of_taking(hosted, machine);
+        let Some(process) = self.process(machine) else { return Ok(None) };
+        if process.gate.lock().writes() != Writes::Open {
+            return Ok(None);
+        }
+        let Some(hosted) = process.partitions.get_mut(&key) else { return Ok(None) };
+        let replica = &mut hosted.replica;
+        let truncation = match part {
+            Part::Error(error) => {
+                self.say(|| format!("{machine} cannot fetch {}: {}", key.1, error.name()));
+                let Some(process) = self.process(machine) else { return Ok(None) };
+                let Some(hosted) = process.partitions.get_mut(&key) else { return Ok(None) };
+                hosted.failing = (0, now + BACKOFF_MS);
+                return Ok(None);
+            }
+            Part::Diverging(divergence) => replica.diverged(&position, divergence),
+            Part::OutOfRange { start } => replica.out_of_range(&position, start),
+            Part::Records { high_watermark, start, records } => {
+                if limits.any() {
+                    process.taking.lock().took(limits, records.len(), mono);
+                }
+                let answer =
+                    FromLeader { position, high_watermark, log_start_offset: start, records };
+                match replica.take(&answer, wall) {
+                    Ok(changed) => {
+                        hosted.failing.0 = 0;
+                        if replica.rules().flush_before_ack && replica.needs_flush() {
+                            self.request_flush(machine, key);
+                        }
+                        self.react_to(machine, key, changed);
+                        return Ok(None);
+                    }
+                    Err(TakeError::BeforeStart { start }) => replica.out_of_range(&position, start),
+                    Err(TakeError::Append(error)) => {
+                        if let AppendError::Disk(error) = &error {
+                            process.gate.lock().refused(error);
+                        }
+                        hosted.failing.0 += 1;
+                        hosted.failing.1 = now + (BACKOFF_MS << hosted.failing.0.min(5));
+                        self.look_at_gate(machine);
+                        return Ok(None);
+                    }
+                    // Nothing that a network or a disk does can lead to this: a CRC is over everything.
+                    Err(error) => return Err(format!("machine {machine}, {}: {error}", key.1)),
+                }
+            }
+        };
+        Ok(truncation)
+    }
+
+    /// Lowers what is known of the log to what will be left. Returns whether it is going to be cut.
+    pub(super) fn begin_cut(
+        &mut self,
+        machine: usize,
+        leader: i32,
+        key: Key,
+        truncation: Truncation,
+    ) -> bool {
+        if self.has(Mistake::NeverTruncates) {
+            return false;
+        }
+        self.say(|| format!("{machine}'s log of {} is to be {truncation}", key.1));
+        self.report.truncations += 1;
+        let Some(process) = self.process(machine) else { return false };
+        let Some(hosted) = process.partitions.get_mut(&key) else { return false };
+        if !hosted.replica.prepare(&truncation) {
+            return false;
+        }
+        process.fetchers.entry(leader).or_default().cut = Some((key, truncation));
+        let delay = self.time_of_step(machine);
+        self.task(machine, delay, Task::WriteLowered(leader));
+        true
+    }
+
+    fn time_of_step(&mut self, machine: usize) -> u64 {
+        let busy = !self.healed && self.random.u8(..3) == 0;
+        let longest = if busy { LONG_STEP_MS } else { self.machines[machine].sync_ms };
+        self.random.u64(0..=longest)
+    }
+
+    /// What was lowered is written, before the log is shorter.
+    pub(super) fn write_lowered(&mut self, machine: usize, leader: i32) -> Result<(), String> {
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        match process.log_dir.checkpoint() {
+            Ok(()) => {
+                let delay = self.time_of_step(machine);
+                self.task(machine, delay, Task::Cut(leader));
+                Ok(())
+            }
+            Err(error) if error.is_transient() => {
+                // It is asked for again.
+                process.fetchers.entry(leader).or_default().cut = None;
+                self.take_rest(machine, leader)
+            }
+            Err(error) => self.disk_failed(machine, &error),
+        }
+    }
+
+    /// The log is cut, if it is still to be, and what came with the same answer is taken.
+    pub(super) fn cut(&mut self, machine: usize, leader: i32) -> Result<(), String> {
+        let (_, wall) = self.clocks(machine);
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        let cut = process.fetchers.entry(leader).or_default().cut.take();
+        let Some((key, truncation)) = cut else { return Ok(()) };
+        if let Some(hosted) = process.partitions.get_mut(&key) {
+            let done = hosted.replica.truncate(&truncation, wall);
+            let needs_flush = hosted.replica.needs_flush();
+            self.say(|| format!("{machine}'s log of {} is {truncation}: {done:?}", key.1));
+            if let Err(error) = done {
+                let of = &self.machines[machine];
+                if !of.disk.stops() && !of.disk.is_faulty() {
+                    return Err(format!("machine {machine} cannot truncate: {error}"));
+                }
+                self.die_in_call(machine);
+                return Ok(());
+            }
+            if needs_flush {
+                // A flush that was under way says nothing any more.
+                self.request_flush(machine, key);
+            }
+        }
+        self.take_rest(machine, leader)
+    }
+
+    /// A follower has become fit to join.
+    pub(super) fn want_isr(&mut self, machine: usize) {
+        let Some(process) = self.process(machine) else { return };
+        if !std::mem::replace(&mut process.isr_due, true) {
+            self.task(machine, 1, Task::Isr);
+        }
+    }
+
+    /// Proposes what is due, of all partitions or of those whose followers have caught up. One batch at a time.
+    pub(super) fn propose_isr(&mut self, machine: usize, all: bool) -> Result<(), String> {
+        self.withdraw(machine);
+        let (now, _) = self.clocks(machine);
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        if process.altering {
+            return Ok(());
+        }
+        process.isr_due = false;
+        let image = Arc::clone(&process.applied);
+        let eligible = |id: i32, epoch: i64| {
+            image.broker(id).is_some_and(|b| b.is_active() && (epoch < 0 || epoch == b.epoch))
+        };
+        let (mut proposals, mut reactions) = (Vec::new(), Vec::new());
+        for (key, hosted) in &mut process.partitions {
+            if !(all || hosted.isr_wanted) || hosted.replica.assignment().replicas.len() < 2 {
+                continue;
+            }
+            hosted.isr_wanted = false;
+            reactions.push((*key, hosted.replica.tick(now)));
+            if let Some(proposal) = hosted.replica.propose(now, eligible) {
+                proposals.push((*key, proposal));
+            }
+        }
+        process.altering = !proposals.is_empty();
+        let own = (machine as i32, process.broker_epoch);
+        for (key, changed) in reactions {
+            self.react_to(machine, key, changed);
+        }
+        if proposals.is_empty() {
+            return Ok(());
+        }
+        let change = |(key, proposal): &(Key, IsrProposal)| IsrChange {
+            topic_id: key.0,
+            partition: key.1,
+            leader_epoch: proposal.leader_epoch,
+            partition_epoch: proposal.partition_epoch,
+            // As `broker::replication::alter_partition`: its own registration is this broker's to fill in.
+            isr: proposal.isr.iter().map(|of| if of.0 == own.0 { own } else { *of }).collect(),
+        };
+        let changes: Vec<IsrChange> = proposals.iter().map(change).collect();
+        changes.iter().for_each(|change| self.checker.elections.proposed(change, &image));
+        self.say(|| format!("{machine} proposes {changes:?}"));
+        let call = Call::Alter { broker: own.0, epoch: own.1, changes };
+        self.call(machine, call, Purpose::Isr(proposals), ISR_TIMEOUT_MS);
+        Ok(())
+    }
+
+    pub(super) fn isr_answered(
+        &mut self,
+        machine: usize,
+        proposals: Vec<(Key, IsrProposal)>,
+        reply: Option<Reply>,
+    ) -> Result<(), String> {
+        let (now, _) = self.clocks(machine);
+        let mut answers = match reply {
+            Some(Reply::Altered(Some(answers))) => answers,
+            _ => Vec::new(),
+        }
+        .into_iter();
+        let mut undecided = false;
+        for (key, proposal) in proposals {
+            let outcome = match answers.next() {
+                Some(Ok(state)) => IsrOutcome::Decided {
+                    leader: state.leader,
+                    leader_epoch: state.leader_epoch,
+                    partition_epoch: state.partition_epoch,
+                    isr: state.isr.to_vec(),
+                },
+                Some(Err(ErrorCode::INELIGIBLE_REPLICA | ErrorCode::INVALID_REQUEST)) => {
+                    IsrOutcome::Refused
+                }
+                _ => IsrOutcome::Unknown,
+            };
+            undecided |= !matches!(outcome, IsrOutcome::Decided { .. });
+            let Some(process) = self.process(machine) else { return Ok(()) };
+            let Some(hosted) = process.partitions.get_mut(&key) else { continue };
+            let changed = hosted.replica.isr_answered(&proposal, outcome, now);
+            self.react_to(machine, key, changed);
+        }
+        let Some(process) = self.process(machine) else { return Ok(()) };
+        process.altering = false;
+        let delay = if undecided { ISR_BACKOFF_MS } else { 1 };
+        if undecided {
+            self.task(machine, delay, Task::LookAtIsrOnce);
+        } else {
+            self.task(machine, delay, Task::Isr);
+        }
+        Ok(())
+    }
+
+    /// What limits what a leader sends to a follower.
+    pub(super) fn limits_of_sending(&self, hosted: &Hosted, follower: usize) -> Limits {
+        hosted.marks.sending(follower as i32, self.isr_of(hosted))
+    }
+
+    /// What limits what a machine takes as a follower.
+    pub(super) fn limits_of_taking(&self, hosted: &Hosted, machine: usize) -> Limits {
+        hosted.marks.taking(machine as i32, self.isr_of(hosted))
+    }
+
+    fn isr_of<'a>(&self, hosted: &'a Hosted) -> &'a [i32] {
+        let careless = self.has(Mistake::InSyncThrottled);
+        if careless { &[] } else { &hosted.replica.assignment().isr }
+    }
+
+    /// A leader holds a follower back: never one that is in sync, which would keep everybody waiting, and lose its place.
+    pub(super) fn holds_back(&mut self, hosted_isr: &[i32], (leader, follower): (usize, usize)) {
+        self.report.held_back += 1;
+        if hosted_isr.contains(&(follower as i32)) {
+            let what = format!("{leader} holds {follower} back, which is in sync");
+            self.checker.note(Err(what));
+        }
+    }
+
+    /// Bytes of a partition that may go to a follower now, and one batch in any case unless there are none.
+    pub(super) fn may_send(&self, machine: usize, hosted: &Hosted, to: usize) -> usize {
+        let limits = self.limits_of_sending(hosted, to);
+        let Some(process) = self.machines[machine].process.as_ref().filter(|_| limits.any()) else {
+            return usize::MAX;
+        };
+        let now_ms = self.machines[machine].mono(self.now());
+        match process.sending.lock().allowance(limits, now_ms) {
+            Allowance::Bytes(bytes) => usize::try_from(bytes).unwrap_or(usize::MAX),
+            Allowance::After(_) => 0,
+        }
+    }
+
+    /// So many bytes go to a follower, or none because a throttle holds for it.
+    pub(super) fn sent(
+        &mut self,
+        machine: usize,
+        key: &Key,
+        (to, bytes, held_back): (usize, usize, bool),
+    ) {
+        let now_ms = self.machines[machine].mono(self.now());
+        let Some(process) = &self.machines[machine].process else { return };
+        let Some(hosted) = process.partitions.get(key) else { return };
+        let limits = self.limits_of_sending(hosted, to);
+        if !limits.any() {
+            return;
+        }
+        process.sending.lock().took(limits, bytes, now_ms);
+        let isr = Arc::clone(&hosted.replica.assignment().isr);
+        if held_back {
+            self.holds_back(&isr, (machine, to));
+        }
+    }
+}
