@@ -20,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::context::Broker;
 use crate::metrics::Metrics;
+use crate::partition::reports;
 use crate::safety;
 
 /// How long a client may take to send a request.
@@ -31,12 +32,14 @@ const READ_TIMEOUT: Duration = Duration::from_secs(1);
 #[derive(Debug, Default)]
 pub(crate) struct Readiness {
     broker: OnceLock<Weak<Broker>>,
+    safety: Arc<safety::Slot>,
 }
 
 impl Readiness {
     /// The logs are recovered and connections are accepted.
     pub(crate) fn recovered(&self, broker: &Arc<Broker>) {
         // It is called once; a second call would change nothing.
+        self.safety.0.set(Arc::downgrade(&broker.safety)).ok();
         self.broker.set(Arc::downgrade(broker)).ok();
     }
 
@@ -51,10 +54,12 @@ impl Readiness {
                 "the broker has not been admitted to the cluster, or its logs are being recovered",
             ),
             Some(None) => Some("the broker is stopping"),
-            Some(Some(broker)) if broker.roles.broker && !broker.groups.is_loaded() => {
+            Some(Some(broker)) if broker.cluster.roles.broker && !broker.groups.is_loaded() => {
                 Some("the groups are being loaded")
             }
-            Some(Some(broker)) if broker.roles.broker && !broker.transactions.is_loaded() => {
+            Some(Some(broker))
+                if broker.cluster.roles.broker && !broker.transactions.is_loaded() =>
+            {
                 Some("the transactional ids are being loaded")
             }
             Some(Some(_)) => None,
@@ -72,7 +77,7 @@ pub(crate) async fn serve(
     shutdown: CancellationToken,
 ) {
     let https = access.as_ref().map(|access| access.https.clone());
-    let safety = safety::router(Arc::clone(&readiness), access);
+    let safety = safety::router(Arc::clone(&readiness.safety), access);
     let scraped = (metrics, Arc::clone(&readiness));
     let ready = || async move {
         match readiness.missing() {
@@ -97,7 +102,7 @@ async fn encode_metrics(
 ) -> Response {
     const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
     if let Some(broker) = readiness.broker() {
-        let read = tokio::task::spawn_blocking(move || broker.metrics.state.read(&broker));
+        let read = tokio::task::spawn_blocking(move || read_state(&broker));
         // Where a disk does not answer, the other metrics are needed all the more.
         tokio::time::timeout(READ_TIMEOUT, read).await.ok();
     }
@@ -105,4 +110,12 @@ async fn encode_metrics(
         Ok(text) => ([(header::CONTENT_TYPE, OPEN_METRICS)], text).into_response(),
         Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response(),
     }
+}
+
+fn read_state(broker: &Broker) {
+    let online = broker.partitions.directories().open().iter().filter(|dir| !dir.has_failed());
+    let volumes =
+        online.filter_map(|dir| Some((&*dir.name, reports::disk_space(dir.log_dir.path())?)));
+    let has_controller = broker.cluster.quorum.leader().node_id.is_some();
+    broker.metrics.state.read(has_controller, &broker.image(), volumes);
 }

@@ -5,22 +5,22 @@ use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
-use crate::context::Broker;
+use crate::housekeeping::Maintenance;
 use crate::partition::Compactor;
 
 /// Runs until `shutdown`.
-pub(crate) async fn run(broker: Arc<Broker>, shutdown: CancellationToken) {
-    if !broker.configs.static_bool("log.cleaner.enable") {
+pub(crate) async fn run(logs: Arc<Maintenance>, shutdown: CancellationToken) {
+    if !logs.configs.static_bool("log.cleaner.enable") {
         return;
     }
     let mut compactor = Compactor::default();
     while !shutdown.is_cancelled() {
-        let (node, stop) = (Arc::clone(&broker), shutdown.clone());
+        let (node, stop) = (Arc::clone(&logs), shutdown.clone());
         let work = move || {
             let buffer_bytes = setting(&node, "log.cleaner.dedupe.buffer.size");
             let rate = || {
                 let rate =
-                    node.configs.broker(&node.image(), "log.cleaner.io.max.bytes.per.second");
+                    node.configs.broker(&node.image.load(), "log.cleaner.io.max.bytes.per.second");
                 rate.and_then(|rate| rate.parse().ok()).unwrap_or(f64::MAX)
             };
             let now = (node.clock.now_ms(), node.clock.monotonic_ms());
@@ -38,14 +38,14 @@ pub(crate) async fn run(broker: Arc<Broker>, shutdown: CancellationToken) {
             Default::default()
         });
         compactor = back;
-        broker.metrics.uncompacted_partitions.set(compactor.failed() as i64);
+        logs.metrics.uncompacted_partitions.set(compactor.failed() as i64);
         if !worked {
-            let pause = Duration::from_millis(setting(&broker, "log.cleaner.backoff.ms").max(1));
+            let pause = Duration::from_millis(setting(&logs, "log.cleaner.backoff.ms").max(1));
             shutdown.run_until_cancelled(tokio::time::sleep(pause)).await;
         }
     }
 }
 
-fn setting(broker: &Broker, key: &str) -> u64 {
-    u64::try_from(broker.configs.broker_long(&broker.image(), key)).unwrap_or(0)
+fn setting(logs: &Maintenance, key: &str) -> u64 {
+    u64::try_from(logs.configs.broker_long(&logs.image.load(), key)).unwrap_or(0)
 }

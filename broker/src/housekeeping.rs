@@ -6,8 +6,11 @@ use std::time::Duration;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
 use tokio_util::sync::CancellationToken;
 
+use crate::clock::Clock;
 use crate::config::Configs;
-use crate::context::Broker;
+use crate::image_cell::ImageCell;
+use crate::metrics::Metrics;
+use crate::partition::Partitions;
 use crate::traffic::SAMPLE_INTERVAL;
 
 /// Where `log.flush.scheduler.interval.ms` says nothing.
@@ -15,16 +18,25 @@ const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 /// No broker runs for so long.
 const NEVER: Duration = Duration::from_secs(u32::MAX as u64);
 
+/// The services that housekeeping and compaction use.
+pub(crate) struct Maintenance {
+    pub(crate) partitions: Arc<Partitions>,
+    pub(crate) configs: Arc<Configs>,
+    pub(crate) image: Arc<ImageCell>,
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) metrics: Arc<Metrics>,
+}
+
 /// Runs until `shutdown`.
-pub(crate) async fn run(broker: Arc<Broker>, shutdown: CancellationToken) {
-    let every = |key: &str| match u64::try_from(broker.configs.static_long(key)) {
+pub(crate) async fn run(logs: Arc<Maintenance>, shutdown: CancellationToken) {
+    let every = |key: &str| match u64::try_from(logs.configs.static_long(key)) {
         Ok(period_ms @ 1..) => ticks(Duration::from_millis(period_ms)),
         _ => ticks(NEVER),
     };
     let mut retention = every("log.retention.check.interval.ms");
     let mut checkpoint = every("log.flush.offset.checkpoint.interval.ms");
     let mut traffic = ticks(SAMPLE_INTERVAL);
-    let mut flush = ticks(flush_interval(&broker.configs));
+    let mut flush = ticks(flush_interval(&logs.configs));
     let mut high_watermarks = every("replica.high.watermark.checkpoint.interval.ms");
     loop {
         let work = tokio::select! {
@@ -35,9 +47,9 @@ pub(crate) async fn run(broker: Arc<Broker>, shutdown: CancellationToken) {
             _ = traffic.tick() => Work::Traffic,
             () = shutdown.cancelled() => return,
         };
-        let broker = Arc::clone(&broker);
+        let logs = Arc::clone(&logs);
         // Most read and remove files, and all look at every partition: not on a worker thread.
-        let done = tokio::task::spawn_blocking(move || work.run(&broker)).await;
+        let done = tokio::task::spawn_blocking(move || work.run(&logs)).await;
         if let Err(error) = done {
             tracing::error!(%error, "housekeeping failed; it is tried again");
         }
@@ -70,22 +82,22 @@ enum Work {
 }
 
 impl Work {
-    fn run(self, broker: &Broker) {
+    fn run(self, logs: &Maintenance) {
         match self {
-            Self::Flush => broker.partitions.flush_old(broker.clock.monotonic_ms()),
-            Self::Traffic => broker.partitions.sample_traffic(broker.clock.monotonic_ms()),
+            Self::Flush => logs.partitions.flush_old(logs.clock.monotonic_ms()),
+            Self::Traffic => logs.partitions.sample_traffic(logs.clock.monotonic_ms()),
             Self::Retention => {
                 let expiration_ms =
-                    broker.configs.broker_long(&broker.image(), "producer.id.expiration.ms");
-                broker.partitions.clean_up(broker.clock.now_ms(), expiration_ms);
+                    logs.configs.broker_long(&logs.image.load(), "producer.id.expiration.ms");
+                logs.partitions.clean_up(logs.clock.now_ms(), expiration_ms);
             }
             Self::HighWatermarks => {
-                if let Err(error) = broker.partitions.checkpoint_high_watermarks() {
+                if let Err(error) = logs.partitions.checkpoint_high_watermarks() {
                     tracing::warn!(%error, "failed to write the high watermarks' checkpoint");
                 }
             }
             Self::Checkpoint => {
-                if let Err(error) = broker.partitions.checkpoint() {
+                if let Err(error) = logs.partitions.checkpoint() {
                     tracing::warn!(%error, "failed to write checkpoints; the next start recovers more");
                 }
             }

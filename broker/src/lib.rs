@@ -6,10 +6,11 @@
 //! | module | what |
 //! |---|---|
 //! | [`start`] | [`Broker::start`]: opens the ports and the data folder, and puts the parts together |
-//! | [`handle`] | [`BrokerHandle`]: a running broker, and the ways in which it ends |
 //! | [`broker_config`] | [`BrokerConfig`]: what it is started with |
 //! | [`config`] | Kafka's broker and topic configs: types, defaults, validation |
 //! | [`context`] | what every handler may use |
+//! | [`roles`], [`voters`] | this node's roles and the configured voters |
+//! | [`session`], [`fetch_sessions`] | state of a connection and of incremental fetches |
 //! | [`image_cell`], [`broker_epoch`], [`clock`] | the metadata, the registration and the time as of now |
 //! | [`listener`], [`connection`] | sockets, frames, pipelining, writing |
 //! | [`dispatch`] | the table of APIs; which request goes where |
@@ -23,13 +24,15 @@
 //! | [`group`] | the group coordinator: a state machine, and its log |
 //! | [`transactions`] | the transaction coordinator, likewise |
 //! | [`cluster`] | this broker as one of a cluster: quorum, registration, what goes to the active controller |
-//! | [`controller`] | commands to this node's controller |
 //! | [`producer_ids`] | ids for idempotent producers |
 //! | [`traffic`] | bytes in and out of each partition, as averages |
 //! | [`compaction`] | compacts the logs of compacted topics, one at a time |
 //! | [`housekeeping`] | retention, expiry, checkpoints by the clock |
 //! | [`safety`] | what an operator asks before it touches brokers |
 //! | [`admin`], [`metrics`] | probes and figures |
+//!
+//! Top-level modules depend in one direction. Only `api`, `dispatch`, `admin` and `start` use [`Broker`]; a service sends a
+//! request to its own node through `cluster::Loopback`.
 //!
 //! It must not know Kubernetes, YAML, or who its clients are.
 //!
@@ -47,34 +50,33 @@ mod compaction;
 pub mod config;
 mod connection;
 mod context;
-mod controller;
 mod descriptors;
 mod dispatch;
 mod entropy;
+mod fetch_sessions;
 mod group;
-mod handle;
 mod housekeeping;
 mod image_cell;
 mod internal_topics;
 mod listener;
 mod login;
 mod metrics;
-mod metrics_of_state;
 mod partition;
 mod peers;
 mod producer_ids;
 mod quotas;
 mod replication;
+mod roles;
 mod safety;
 mod session;
 mod start;
 mod throttle;
 mod traffic;
 mod transactions;
+mod voters;
 
 pub use broker_config::BrokerConfig;
 pub use context::Broker;
-pub use handle::BrokerHandle;
 pub use listener::{ListenError, listen_address};
 pub use login::jaas_file::add_jaas_file;
-pub use start::StartError;
+pub use start::{BrokerHandle, StartError};

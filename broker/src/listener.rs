@@ -8,7 +8,6 @@
 //! | [`accept`] | accepts connections and gives each a task |
 //! | [`serving`] | that task: the TLS handshake, then [`crate::connection`] |
 //! | [`limits`], [`addresses`], [`slots`] | how many connections there may be |
-//! | [`newcomers`] | how many of them may not have logged in |
 
 mod accept;
 mod addresses;
@@ -16,7 +15,6 @@ mod checks;
 mod layout;
 mod limits;
 mod listeners;
-mod newcomers;
 mod opening;
 mod serving;
 mod slots;
@@ -29,46 +27,46 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::connection::Limits;
-use crate::context::Broker;
-
+use crate::connection::{Limits, Service};
+use crate::metrics::Metrics;
 use accept::Port;
 use addresses::Addresses;
 use serving::Serving;
 use slots::Open;
 
-pub(crate) use limits::ConnectionLimits;
+pub(crate) use limits::{ConnectionLimits, Gate};
 pub(crate) use listeners::{Listener, Listeners};
-pub(crate) use newcomers::Newcomer;
 pub use opening::listen_address;
-pub(crate) use opening::open;
+pub(crate) use opening::{OpenError, open};
 pub use socket::ListenError;
 pub(crate) use socket::bind;
 
 /// Accepts on the sockets that [`open`] has given, until `shutdown`.
 pub(crate) fn serve(
-    broker: &Arc<Broker>,
+    service: &Arc<impl Service + Gate>,
+    listeners: &Listeners,
+    metrics: &Arc<Metrics>,
     sockets: Vec<TcpListener>,
     limits: &Limits,
     (tasks, shutdown): (&TaskTracker, &CancellationToken),
 ) {
     let all = Open::new();
-    for (listener, socket) in broker.listeners.iter().zip(sockets) {
-        let is_among_nodes = broker.listeners.is_among_nodes(listener);
+    for (listener, socket) in listeners.iter().zip(sockets) {
+        let is_among_nodes = listeners.is_among_nodes(listener);
         let serving = Serving {
             name: listener.name.clone(),
             protocol: listener.protocol,
             acceptor: listener.acceptor.clone(),
-            service: Arc::clone(broker),
+            service: Arc::clone(service),
             limits: Limits { is_among_nodes, ..limits.clone() },
-            metrics: Arc::clone(&broker.metrics),
+            metrics: Arc::clone(metrics),
         };
         let port = Port {
             socket,
             serving: Arc::new(serving),
             all: Arc::clone(&all),
             own: (Open::new(), ConnectionLimits::of_listener(&listener.properties)),
-            is_protected: broker.listeners.is_protected(listener),
+            is_protected: listeners.is_protected(listener),
             newcomers: Arc::default(),
             addresses: Addresses::default(),
         };

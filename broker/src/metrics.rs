@@ -1,5 +1,9 @@
 //! Prometheus metrics. Handles are resolved once; a request costs a few atomic additions.
 
+pub(crate) mod connection;
+mod quotas;
+mod state;
+
 use std::sync::atomic::{AtomicI64, AtomicU64};
 
 use prometheus_client::encoding::EncodeLabelSet;
@@ -9,9 +13,9 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use protocol::{ApiKey, ErrorCode};
 
-use crate::connection::ConnectionMetrics;
-use crate::metrics_of_state::StateMetrics;
-use crate::quotas::QuotaMetrics;
+use connection::ConnectionMetrics;
+use quotas::QuotaMetrics;
+use state::StateMetrics;
 
 /// Highest API key whose requests are counted on their own.
 const MAX_API_KEY: i16 = 127;

@@ -1,7 +1,6 @@
 //! Ids for idempotent producers, from blocks that the controller gives to this broker (AllocateProducerIds, KIP-730).
 
 use std::ops::Range;
-use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::ErrorCode;
@@ -10,8 +9,8 @@ use thiserror::Error;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
+use crate::cluster::Cluster;
 use crate::cluster::to_controller::{self, NoController};
-use crate::context::Broker;
 
 /// How long a producer waits for its id when there is no active controller.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -50,8 +49,8 @@ impl ProducerIds {
     /// # Errors
     /// COORDINATOR_LOAD_IN_PROGRESS, with which every producer asks again. After COORDINATOR_NOT_AVAILABLE one without a transactional id
     /// would look for a coordinator that it does not have.
-    pub(crate) async fn next(&self, broker: &Arc<Broker>) -> Result<i64, ErrorCode> {
-        self.take(allocate(broker)).await.map_err(|error| {
+    pub(crate) async fn next(&self, cluster: &Cluster) -> Result<i64, ErrorCode> {
+        self.take(allocate(cluster)).await.map_err(|error| {
             tracing::error!("cannot allocate producer ids: {error}");
             ErrorCode::COORDINATOR_LOAD_IN_PROGRESS
         })
@@ -75,12 +74,12 @@ impl ProducerIds {
     }
 }
 
-async fn allocate(broker: &Arc<Broker>) -> Result<Range<i64>, ProducerIdsError> {
+async fn allocate(cluster: &Cluster) -> Result<Range<i64>, ProducerIdsError> {
     let request = AllocateProducerIdsRequest {
-        broker_id: broker.config.node_id,
-        broker_epoch: broker.broker_epoch.load(),
+        broker_id: cluster.node_id,
+        broker_epoch: cluster.broker_epoch.load(),
     };
-    let answer = to_controller::call(broker, &request, TIMEOUT).await?;
+    let answer = to_controller::call(cluster, &request, TIMEOUT).await?;
     match ErrorCode(answer.error_code) {
         ErrorCode::NONE => {}
         code => return Err(ProducerIdsError::Refused(code.message())),

@@ -1,16 +1,18 @@
 //! Who is at the other end of a connection, and what the connection may do now.
 
+pub(crate) mod login;
+
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use protocol::Str;
+use protocol::{DecodeError, EncodeError, Str};
 use security::Principal;
 use tokio::time::Instant;
 use transport::SecurityProtocol;
+use transport::tls::HandshakeError;
 
-use crate::connection::CloseReason;
-use crate::login::Login;
+use login::Login;
 
 /// On whose behalf a request is handled.
 #[derive(Debug, Clone)]
@@ -119,4 +121,81 @@ impl Identity {
         let anonymous = Self::anonymous(Str::default(), SecurityProtocol::Plaintext, peer);
         Self { proof: Proof::ThisNode, ..anonymous }
     }
+}
+
+/// Why a connection ended.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum CloseReason {
+    /// The client closed it.
+    #[error("closed by the client")]
+    ByClient,
+    /// Nothing was sent for `connections.max.idle.ms`.
+    #[error("idle for too long")]
+    Idle,
+    /// The broker is stopping, or a client that has not logged in must make room for others.
+    #[error("the broker is stopping, or needs room for other clients that log in")]
+    Shutdown,
+    /// Its address opens more connections than its quota allows.
+    #[error("its address is above its connection_creation_rate")]
+    ConnectionQuota,
+    /// There is no TLS session.
+    #[error(transparent)]
+    Handshake(#[from] HandshakeError),
+    /// The handshake and the login have a deadline.
+    #[error("the client has not finished its TLS handshake or its login in time")]
+    NoLogin,
+    /// The same for a connection that only watches or probes the port.
+    #[error("the client has sent nothing")]
+    Silent,
+    /// The rest of a frame does not come.
+    #[error("the client has stopped in the middle of a request")]
+    StalledFrame,
+    /// The socket takes nothing.
+    #[error("the client does not read its responses")]
+    SlowReader,
+    /// The socket failed.
+    #[error("the socket failed: {0}")]
+    Io(#[from] std::io::Error),
+    /// The length in front of a frame is negative or above `socket.request.max.bytes`.
+    #[error(
+        "a frame of {len} bytes is refused, the limit is {max} (socket.request.max.bytes; before a login sasl.server.max.receive.size)"
+    )]
+    FrameLength {
+        /// As sent.
+        len: i32,
+        /// The limit.
+        max: usize,
+    },
+    /// The frame is not a request that we can read.
+    #[error("a request that cannot be read: {0}")]
+    Malformed(#[from] DecodeError),
+    /// The client has not logged in, or its session is over.
+    #[error("{0}")]
+    Login(&'static str),
+    /// No such API here, or not in this version.
+    #[error("API {api_key} version {api_version} is not served")]
+    NotServed {
+        /// As sent.
+        api_key: i16,
+        /// As sent.
+        api_version: i16,
+    },
+    /// A client has waited too long for this node to learn the ACLs.
+    #[error("this node does not know the ACLs yet")]
+    AclsNotKnown,
+    /// The response could not be encoded, which is a bug of ours.
+    #[error("a response that cannot be encoded: {0}")]
+    Response(#[from] EncodeError),
+    /// A produce with acks=0 failed: closing is the only way to tell.
+    #[error("a produce request with acks=0 failed with {0}")]
+    UnacknowledgedProduce(&'static str),
+}
+
+/// One request, apart from its message.
+#[derive(Debug, Clone)]
+pub(crate) struct RequestContext {
+    pub(crate) identity: Arc<Identity>,
+    pub(crate) client_id: Option<Str>,
+    pub(crate) correlation_id: i32,
+    pub(crate) api_version: i16,
 }

@@ -5,8 +5,9 @@ use protocol::{ApiKey, ErrorCode, Str};
 use quorum::controller::AclError;
 use security::acl::{ANY, Acl, AclFilter, Operation, PatternFilter, Permission, ResourceType};
 
-use crate::authorization::Access;
-use crate::context::{Broker, RequestContext};
+use super::rules::Access;
+use crate::context::Broker;
+use crate::session::RequestContext;
 
 /// An error code and its message.
 pub(super) type Refusal = (i16, Option<Str>);

@@ -1,7 +1,6 @@
 //! AddPartitionsToTxn, versions 0 to 5: partitions take part in a transaction from now on. Since version 4 it comes from other brokers,
 //! for many transactions at once, and may only ask whether they do (KIP-890).
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -17,8 +16,10 @@ use quorum::MetadataImage;
 use transactions::{Producer, TopicPartition, TransactionVersion};
 
 use super::as_fenced;
-use crate::context::{Broker, RequestContext};
-use crate::internal_topics::is_internal;
+use crate::image_cell::ImageCell;
+use crate::partition::is_internal;
+use crate::session::RequestContext;
+use crate::transactions::TransactionCoordinator;
 
 /// First version that brokers use among themselves.
 const FROM_BROKERS: i16 = 4;
@@ -26,13 +27,15 @@ const FROM_BROKERS: i16 = 4;
 const LONGEST_WAIT: Duration = Duration::from_secs(5);
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    transactions: &TransactionCoordinator,
+    images: &ImageCell,
     _ctx: &RequestContext,
     request: AddPartitionsToTxnRequest,
     version: i16,
 ) -> AddPartitionsToTxnResponse {
     if version >= FROM_BROKERS {
-        let results = request.transactions.into_iter().map(|of| one(broker, of, version));
+        let results =
+            request.transactions.into_iter().map(|of| one(transactions, images, of, version));
         let results_by_transaction = join_all(results).await;
         return AddPartitionsToTxnResponse { results_by_transaction, ..Default::default() };
     }
@@ -43,12 +46,14 @@ pub(crate) async fn handle(
         verify_only: false,
         topics: request.v3_and_below_topics,
     };
-    let results_by_topic_v3_and_below = one(broker, transaction, version).await.topic_results;
+    let results_by_topic_v3_and_below =
+        one(transactions, images, transaction, version).await.topic_results;
     AddPartitionsToTxnResponse { results_by_topic_v3_and_below, ..Default::default() }
 }
 
 async fn one(
-    broker: &Arc<Broker>,
+    transactions: &TransactionCoordinator,
+    images: &ImageCell,
     transaction: AddPartitionsToTxnTransaction,
     version: i16,
 ) -> AddPartitionsToTxnResult {
@@ -58,13 +63,13 @@ async fn one(
         .iter()
         .flat_map(|topic| topic.partitions.iter().map(|index| (topic.name.clone(), *index)))
         .collect();
-    let codes = if let Some(refused) = refused(&broker.image(), &partitions, version) {
+    let codes = if let Some(refused) = refused(&images.load(), &partitions, version) {
         refused
     } else if transaction.verify_only {
-        broker.transactions.verify_partitions(&id, producer, &partitions)
+        transactions.verify_partitions(&id, producer, &partitions)
     } else {
         let client = TransactionVersion::of_add_partitions(version);
-        let added = broker.transactions.add_partitions(&id, producer, &partitions, client);
+        let added = transactions.add_partitions(&id, producer, &partitions, client);
         let added =
             if version >= FROM_BROKERS { within(LONGEST_WAIT, added).await } else { added.await };
         let code = added.err().unwrap_or(ErrorCode::NONE);

@@ -1,7 +1,5 @@
 //! AlterConfigs: replaces all configs of a resource. Old clients still send it.
 
-use std::sync::Arc;
-
 use protocol::ErrorCode;
 use protocol::messages::alter_configs_request::AlterConfigsResource;
 use protocol::messages::alter_configs_response::AlterConfigsResourceResponse;
@@ -10,16 +8,17 @@ use quorum::controller::{ConfigOp, ResourceChange};
 
 use super::incremental_alter_configs::{Asked, alter};
 use super::resource;
-use crate::context::{Broker, RequestContext};
+use crate::cluster::ControllerHandle;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    controller: &ControllerHandle,
     _ctx: &RequestContext,
     request: AlterConfigsRequest,
     _version: i16,
 ) -> AlterConfigsResponse {
     let changes = request.resources.iter().map(change).collect();
-    let results = alter(broker, changes, request.validate_only).await;
+    let results = alter(controller, changes, request.validate_only).await;
     let responses = request
         .resources
         .into_iter()

@@ -1,7 +1,5 @@
 //! AlterPartition (KIP-497, KIP-903): a leader proposes who is in sync.
 
-use std::sync::Arc;
-
 use protocol::ErrorCode;
 use protocol::messages::alter_partition_response::{PartitionData, TopicData};
 use protocol::messages::{AlterPartitionRequest, AlterPartitionResponse};
@@ -9,13 +7,14 @@ use quorum::controller::{AlterPartition, IsrChange, IsrError};
 use quorum::image::PartitionImage;
 
 use super::refusal;
-use crate::context::{Broker, RequestContext};
+use crate::cluster::ControllerHandle;
+use crate::session::RequestContext;
 
 /// First version that names the ISR's registrations.
 const WITH_EPOCHS: i16 = 3;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    controller: &ControllerHandle,
     _ctx: &RequestContext,
     request: AlterPartitionRequest,
     version: i16,
@@ -27,7 +26,7 @@ pub(crate) async fn handle(
         broker_epoch: request.broker_epoch,
         partitions,
     };
-    match broker.controller.submit_for_others(command).await {
+    match controller.submit_for_others(command).await {
         Ok(Ok(answers)) => answer(&request, answers),
         Ok(Err(stale)) => {
             tracing::warn!("refused an ISR: {stale}");

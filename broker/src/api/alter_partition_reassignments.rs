@@ -1,7 +1,5 @@
 //! AlterPartitionReassignments (KIP-455, KIP-860).
 
-use std::sync::Arc;
-
 use protocol::Str;
 use protocol::messages::alter_partition_reassignments_response::{
     ReassignablePartitionResponse, ReassignableTopicResponse,
@@ -10,10 +8,11 @@ use protocol::messages::{AlterPartitionReassignmentsRequest, AlterPartitionReass
 use quorum::controller::{AlterReassignments, Reassignment};
 
 use super::refusal;
-use crate::context::{Broker, RequestContext};
+use crate::cluster::ControllerHandle;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    controller: &ControllerHandle,
     _ctx: &RequestContext,
     request: AlterPartitionReassignmentsRequest,
     _version: i16,
@@ -30,7 +29,7 @@ pub(crate) async fn handle(
         allow_replication_factor_change: request.allow_replication_factor_change,
     };
     let allow_replication_factor_change = request.allow_replication_factor_change;
-    match broker.controller.submit(command).await {
+    match controller.submit(command).await {
         Ok(answers) => {
             let mut answers = answers.into_iter();
             let responses = request.topics.iter().map(|topic| {

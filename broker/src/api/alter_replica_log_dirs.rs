@@ -1,18 +1,17 @@
 //! AlterReplicaLogDirs (KIP-113): moves replicas of this broker to other log directories. The answer comes when the moves have begun;
 //! DescribeLogDirs says how far they are.
 
-use std::sync::Arc;
-
 use protocol::ErrorCode;
 use protocol::messages::alter_replica_log_dirs_response::{
     AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult,
 };
 use protocol::messages::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse};
 
-use crate::context::{Broker, RequestContext};
+use crate::partition::Partitions;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    replicas: &Partitions,
     _ctx: &RequestContext,
     request: AlterReplicaLogDirsRequest,
     _version: i16,
@@ -21,8 +20,7 @@ pub(crate) async fn handle(
     for directory in &request.dirs {
         for topic in &directory.topics {
             let partitions = topic.partitions.iter().map(|partition| {
-                let moved =
-                    broker.partitions.move_replica(&topic.name, *partition, &directory.path);
+                let moved = replicas.move_replica(&topic.name, *partition, &directory.path);
                 AlterReplicaLogDirPartitionResult {
                     partition_index: *partition,
                     error_code: moved.err().unwrap_or(ErrorCode::NONE).0,

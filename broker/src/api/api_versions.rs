@@ -1,15 +1,13 @@
 //! ApiVersions, versions 0 to 4: what is served (KIP-35), and the fallback for clients newer than we are (KIP-511).
 
-use std::sync::Arc;
-
 use protocol::messages::api_versions_response::{
     ApiVersion, FinalizedFeatureKey, SupportedFeatureKey,
 };
 use protocol::messages::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::{ApiKey, ErrorCode, Str};
+use quorum::MetadataImage;
 
-use crate::context::{Broker, RequestContext};
-use crate::dispatch::Api;
+use crate::session::RequestContext;
 
 /// First version in which clients give their software's name and version.
 const SOFTWARE_VERSION: i16 = 3;
@@ -19,7 +17,8 @@ const WITH_LEVEL_0: i16 = 4;
 
 /// `request` is `None` when its version is unknown. Returns the version to answer in.
 pub(crate) fn handle(
-    broker: &Arc<Broker>,
+    image: &MetadataImage,
+    offered: impl Iterator<Item = ApiKey>,
     ctx: &RequestContext,
     request: Option<ApiVersionsRequest>,
 ) -> (i16, ApiVersionsResponse) {
@@ -40,7 +39,6 @@ pub(crate) fn handle(
         software = %request.client_software_name, version = %request.client_software_version,
         "a client asks for the versions"
     );
-    let image = broker.image();
     let features = image.features().iter().map(|(name, level)| FinalizedFeatureKey {
         name: Str::copy(name),
         max_version_level: *level,
@@ -56,9 +54,7 @@ pub(crate) fn handle(
     });
     let response = ApiVersionsResponse {
         supported_features: supported.collect(),
-        api_keys: Api::offered(broker.is_broker_to(&ctx.identity))
-            .map(|api| range(api.key))
-            .collect(),
+        api_keys: offered.map(range).collect(),
         finalized_features: features.collect(),
         finalized_features_epoch: i64::try_from(image.offset()).unwrap_or(i64::MAX),
         ..Default::default()

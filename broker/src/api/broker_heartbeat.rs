@@ -1,15 +1,14 @@
 //! BrokerHeartbeat (KIP-631, KIP-858): a broker is there, or wants to stop, or has a disk that takes no writes.
 
-use std::sync::Arc;
-
 use protocol::messages::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use quorum::controller::BrokerHeartbeat;
 
 use super::refusal;
-use crate::context::{Broker, RequestContext};
+use crate::cluster::Cluster;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
     _ctx: &RequestContext,
     request: BrokerHeartbeatRequest,
     _version: i16,
@@ -21,14 +20,14 @@ pub(crate) async fn handle(
         want_fence: request.want_fence,
         want_shut_down: request.want_shut_down,
         offline_log_dirs: request.offline_log_dirs,
-        now_ms: broker.clock.monotonic_ms(),
+        now_ms: cluster.clock.monotonic_ms(),
     };
     let failed = |error_code: i16| BrokerHeartbeatResponse {
         error_code,
         is_fenced: true,
         ..Default::default()
     };
-    match broker.controller.submit_for_others(command).await {
+    match cluster.controller.submit_for_others(command).await {
         Ok(Ok(answer)) => BrokerHeartbeatResponse {
             is_caught_up: answer.is_caught_up,
             is_fenced: answer.is_fenced,

@@ -1,17 +1,16 @@
 //! BrokerRegistration (KIP-631, KIP-858, KIP-966): a broker has started.
 
-use std::sync::Arc;
-
 use protocol::messages::{BrokerRegistrationRequest, BrokerRegistrationResponse};
 use protocol::{ErrorCode, Uuid};
 use quorum::controller::{RegisterBroker, RegisterWithEndpoints};
 use quorum::image::Endpoint;
 
 use super::refusal;
-use crate::context::{Broker, RequestContext};
+use crate::cluster::Cluster;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
     _ctx: &RequestContext,
     request: BrokerRegistrationRequest,
     _version: i16,
@@ -21,7 +20,7 @@ pub(crate) async fn handle(
         broker_epoch: -1,
         ..Default::default()
     };
-    if request.cluster_id != broker.cluster_id {
+    if request.cluster_id != cluster.id {
         tracing::warn!(
             node = request.broker_id, cluster = %request.cluster_id,
             "refused a broker of another cluster"
@@ -41,11 +40,11 @@ pub(crate) async fn handle(
         port: listener.port,
         rack: request.rack.as_deref().map(str::to_owned),
         features: features.collect(),
-        now_ms: broker.clock.monotonic_ms(),
+        now_ms: cluster.clock.monotonic_ms(),
     };
     let endpoints = request.listeners.iter().map(|of| Endpoint::new(&of.name, &of.host, of.port));
     let command = RegisterWithEndpoints::new(command, endpoints.collect());
-    match broker.controller.submit_for_others(command).await {
+    match cluster.controller.submit_for_others(command).await {
         Ok(Ok(broker_epoch)) => BrokerRegistrationResponse { broker_epoch, ..Default::default() },
         Ok(Err(error)) => {
             tracing::warn!(node = request.broker_id, "refused a registration: {error}");

@@ -1,7 +1,5 @@
 //! DescribeClientQuotas and AlterClientQuotas (KIP-546).
 
-use std::sync::Arc;
-
 use protocol::messages::{
     AlterClientQuotasRequest, AlterClientQuotasResponse, DescribeClientQuotasRequest,
     DescribeClientQuotasResponse, alter_client_quotas_request,
@@ -12,10 +10,12 @@ use quorum::controller::{AlterQuotas, QuotaChange};
 use security::quota::{Entity, Filter, Limits, QuotaError};
 
 use super::refusal;
-use crate::context::{Broker, RequestContext};
+use crate::cluster::ControllerHandle;
+use crate::image_cell::ImageCell;
+use crate::session::RequestContext;
 
 pub(crate) async fn describe(
-    broker: &Arc<Broker>,
+    images: &ImageCell,
     _ctx: &RequestContext,
     request: DescribeClientQuotasRequest,
     _version: i16,
@@ -24,7 +24,7 @@ pub(crate) async fn describe(
     let components = components.map(|c| (&*c.entity_type, c.match_type, c.match_.as_deref()));
     let (code, error_message, entries) = match Filter::from_components(components, request.strict) {
         Ok(filter) => {
-            let image = broker.image();
+            let image = images.load();
             let all = image.quotas().all().entities().iter();
             let entries = all.filter(|(entity, _)| filter.matches(entity)).map(entry);
             (ErrorCode::NONE, None, Some(entries.collect()))
@@ -51,14 +51,14 @@ fn entry((entity, limits): (&Entity, &Limits)) -> described::EntryData {
 }
 
 pub(crate) async fn alter(
-    broker: &Arc<Broker>,
+    controller: &ControllerHandle,
     _ctx: &RequestContext,
     request: AlterClientQuotasRequest,
     _version: i16,
 ) -> AlterClientQuotasResponse {
     let changes: Vec<_> = request.entries.iter().map(change).collect();
     let valid = changes.iter().flatten().cloned().collect();
-    let submitted = broker.controller.submit(AlterQuotas::new(valid, request.validate_only)).await;
+    let submitted = controller.submit(AlterQuotas::new(valid, request.validate_only)).await;
     let mut answers = submitted.map(Vec::into_iter).map_err(|error| refusal(&error));
     let invalid = |error: QuotaError| (ErrorCode::INVALID_REQUEST.0, Some(message(&error)));
     let entries = request.entries.into_iter().zip(changes).map(|(entry, change)| {

@@ -1,25 +1,24 @@
 //! ConsumerGroupDescribe (KIP-848): consumer groups with their members and assignments.
 
-use std::sync::Arc;
-
 use protocol::messages::consumer_group_describe_response::DescribedGroup;
 use protocol::messages::{ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse};
 use protocol::{ErrorCode, Str};
 
 use super::describe_groups::{ALL_OPERATIONS, distinct};
-use crate::context::{Broker, RequestContext};
+use crate::group::GroupCoordinator;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    coordinator: &GroupCoordinator,
     _ctx: &RequestContext,
     request: ConsumerGroupDescribeRequest,
     _version: i16,
 ) -> ConsumerGroupDescribeResponse {
-    let is_served = broker.groups.serves_consumer_groups();
+    let is_served = coordinator.serves_consumer_groups();
     let with_operations = request.include_authorized_operations;
     let describe = |id: Str| {
         let described = match is_served {
-            true => broker.groups.describe_consumers(&id),
+            true => coordinator.describe_consumers(&id),
             false => Err(ErrorCode::UNSUPPORTED_VERSION),
         };
         let mut group = described.unwrap_or_else(|error| failed(id, error));

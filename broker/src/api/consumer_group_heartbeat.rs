@@ -9,7 +9,8 @@ use protocol::{ErrorCode, Str, Uuid};
 use security::acl::Operation::Describe;
 use security::acl::ResourceType;
 
-use crate::context::{Broker, RequestContext};
+use crate::context::Broker;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
@@ -29,8 +30,9 @@ pub(crate) async fn handle(
     };
     let (node, member) = (Arc::downgrade(broker), Arc::clone(&ctx.identity));
     let is_visible = move |topic: &str| {
-        node.upgrade()
-            .is_some_and(|node| node.allows(&member, Describe, ResourceType::Topic, topic))
+        node.upgrade().is_some_and(|node| {
+            node.authorization.allows(&member, Describe, ResourceType::Topic, topic)
+        })
     };
     broker.groups.consumer_heartbeat(beat, is_visible).await
 }

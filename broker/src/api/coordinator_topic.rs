@@ -1,6 +1,5 @@
 //! How the topics of coordinators are created, when the first group or transactional id asks for its coordinator.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -10,10 +9,10 @@ use protocol::messages::{ApiVersionsRequest, CreateTopicsRequest};
 use protocol::{ApiKey, ErrorCode, Str};
 use transactions::TRANSACTIONS_TOPIC;
 
-use crate::cluster::to_controller;
+use crate::cluster::{Cluster, to_controller};
 use crate::config::Configs;
-use crate::context::Broker;
 use crate::peers::Channel;
+use crate::transactions::transactions_min_isr;
 
 /// A topic that coordinators keep what they know in, and the configs by which it is made.
 #[derive(Debug)]
@@ -44,9 +43,6 @@ pub(super) const TRANSACTIONS: CoordinatorTopic = CoordinatorTopic {
     min_insync_replicas: Some(transactions_min_isr),
 };
 
-/// On how many copies records of transactional ids are acknowledged.
-pub(crate) const TRANSACTIONS_MIN_ISR: &str = "transaction.state.log.min.isr";
-
 /// How long a request waits for the topic to be created.
 const CREATE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a voter is asked whether it is a broker. One that does not answer is taken for a broker that has yet to come.
@@ -59,7 +55,7 @@ const PRODUCE: i16 = ApiKey::Produce as i16;
 /// # Errors
 /// COORDINATOR_NOT_AVAILABLE, and why.
 pub(super) async fn create(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
     of: &CoordinatorTopic,
 ) -> Result<(), (ErrorCode, String)> {
     let name = of.name;
@@ -67,13 +63,13 @@ pub(super) async fn create(
         tracing::warn!(%why, "cannot create {name}");
         (ErrorCode::COORDINATOR_NOT_AVAILABLE, format!("cannot create {name}: {why}"))
     };
-    let factor = replication_factor(broker, of.replication_factor).await;
+    let factor = replication_factor(cluster, of.replication_factor).await;
     let request = CreateTopicsRequest {
-        topics: vec![of.topic(&broker.configs, factor)],
+        topics: vec![of.topic(&cluster.configs, factor)],
         timeout_ms: CREATE_TIMEOUT.as_millis() as i32,
         ..Default::default()
     };
-    let answer = to_controller::call(broker, &request, CREATE_TIMEOUT).await;
+    let answer = to_controller::call(cluster, &request, CREATE_TIMEOUT).await;
     let answer = answer.map_err(|e| failed(e.to_string()))?;
     let code = answer.topics.first().map_or(ErrorCode::NONE, |topic| ErrorCode(topic.error_code));
     // Somebody else was faster.
@@ -86,7 +82,7 @@ pub(super) async fn create(
         }
         return Err(failed(why));
     }
-    let known = broker.image.wait_for(|image| image.topic(name).is_some());
+    let known = cluster.image.wait_for(|image| image.topic(name).is_some());
     // If it is not known yet, the client asks again.
     tokio::time::timeout(CREATE_TIMEOUT, known).await.ok();
     Ok(())
@@ -96,33 +92,33 @@ pub(super) async fn create(
 /// too few replicas for good.
 ///
 /// Where nobody has set the config, a cluster of one or two brokers works as it is.
-async fn replication_factor(broker: &Broker, key: &str) -> i16 {
-    let factor = i16::try_from(broker.configs.static_long(key)).unwrap_or(i16::MAX);
-    let registered = broker.image().brokers().len();
-    if broker.configs.is_static(key) || registered >= usize::try_from(factor).unwrap_or(0) {
+async fn replication_factor(cluster: &Cluster, key: &str) -> i16 {
+    let factor = i16::try_from(cluster.configs.static_long(key)).unwrap_or(i16::MAX);
+    let registered = cluster.image().brokers().len();
+    if cluster.configs.is_static(key) || registered >= usize::try_from(factor).unwrap_or(0) {
         return factor;
     }
-    let brokers = registered_or_to_come(broker).await.max(1);
+    let brokers = registered_or_to_come(cluster).await.max(1);
     factor.min(i16::try_from(brokers).unwrap_or(i16::MAX))
 }
 
 /// Brokers that have yet to register are known by the quorum that they belong to, or are to join.
-async fn registered_or_to_come(broker: &Broker) -> usize {
-    let image = broker.image();
-    let status = broker.quorum.status().await;
+async fn registered_or_to_come(cluster: &Cluster) -> usize {
+    let image = cluster.image();
+    let status = cluster.quorum.status().await;
     let voters = status.iter().flat_map(|status| &status.voters).map(|voter| voter.id);
     let missing: Vec<i32> = voters.filter(|id| image.broker(*id).is_none()).collect();
-    let roles = missing.iter().map(|id| is_controller_alone(broker, *id));
+    let roles = missing.iter().map(|id| is_controller_alone(cluster, *id));
     let alone = join_all(roles).await.into_iter().filter(|alone| *alone).count();
-    let servers = broker.configs.static_text("controller.quorum.bootstrap.servers");
+    let servers = cluster.configs.static_text("controller.quorum.bootstrap.servers");
     let servers = servers.split(',').filter(|server| !server.trim().is_empty()).count();
     (image.brokers().len() + missing.len() - alone).max(servers.saturating_sub(alone))
 }
 
 /// Whether a node says that it is a controller and no broker: it will never register.
-async fn is_controller_alone(broker: &Broker, id: i32) -> bool {
+async fn is_controller_alone(cluster: &Cluster, id: i32) -> bool {
     let request = ApiVersionsRequest::default();
-    let answer = broker.peers.call(id, Channel::Control, 0, &request, ROLE_TIMEOUT).await;
+    let answer = cluster.peers.call(id, Channel::Control, 0, &request, ROLE_TIMEOUT).await;
     answer.is_ok_and(|answer| answer.api_keys.iter().all(|api| api.api_key != PRODUCE))
 }
 
@@ -151,13 +147,6 @@ impl CoordinatorTopic {
             ..Default::default()
         }
     }
-}
-
-/// As many as the config says. Where nobody has set it, one of two replicas may be missing. With a single one it is as with three: a partition
-/// that has fewer replicas than this goes by their number, and it may get more.
-pub(crate) fn transactions_min_isr(configs: &Configs, replicas: usize) -> i64 {
-    let wanted = configs.static_long(TRANSACTIONS_MIN_ISR);
-    if replicas == 2 && !configs.is_static(TRANSACTIONS_MIN_ISR) { wanted.min(1) } else { wanted }
 }
 
 fn config(name: &'static str, value: impl ToString) -> CreatableTopicConfig {

@@ -12,7 +12,8 @@ use security::acl::{Acl, Operation, PatternType, Permission, ResourceType};
 
 use super::acls::{NO_AUTHORIZER, Refusal, invalid, log_changes, part, refused};
 use super::refusal;
-use crate::context::{Broker, RequestContext};
+use crate::context::Broker;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
@@ -24,7 +25,7 @@ pub(crate) async fn handle(
     let mut acls: Vec<_> = request.creations.iter().map(parse).collect();
     let valid: Vec<_> = acls.iter().flatten().cloned().collect();
     let count = valid.len();
-    let answers: Vec<_> = match broker.controller.submit(CreateAcls(valid)).await {
+    let answers: Vec<_> = match broker.cluster.controller.submit(CreateAcls(valid)).await {
         Ok(answers) => answers.into_iter().map(|answer| answer.map_err(refused)).collect(),
         Err(error) => vec![Err(refusal(&error)); count],
     };

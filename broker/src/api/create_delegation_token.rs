@@ -1,7 +1,5 @@
 //! CreateDelegationToken (KIP-48), also for another owner (KIP-373).
 
-use std::sync::Arc;
-
 use protocol::messages::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
 use protocol::{ErrorCode, Str};
 use quorum::controller::CreateToken;
@@ -10,17 +8,20 @@ use security::principal::USER;
 use security::token::DelegationToken;
 
 use super::delegation_tokens::{EXPIRY, FIRST_WITH_REQUESTER, check_client, key, period, submit};
-use crate::context::{Broker, RequestContext};
+use crate::cluster::Cluster;
+use crate::login::Authenticator;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
+    auth: &Authenticator,
     ctx: &RequestContext,
     request: CreateDelegationTokenRequest,
     version: i16,
 ) -> CreateDelegationTokenResponse {
     let requester = &ctx.identity.principal;
     let owner = owner(&request, requester);
-    let created = create(broker, ctx, &request, &owner).await;
+    let created = create(cluster, auth, ctx, &request, &owner).await;
     let mut response = created.unwrap_or_else(|code| refused(code.0, &owner));
     if version >= FIRST_WITH_REQUESTER {
         response.token_requester_principal_type = Str::copy(requester.kind());
@@ -51,7 +52,8 @@ pub(crate) fn refused(error_code: i16, owner: &Principal) -> CreateDelegationTok
 }
 
 async fn create(
-    broker: &Broker,
+    cluster: &Cluster,
+    auth: &Authenticator,
     ctx: &RequestContext,
     request: &CreateDelegationTokenRequest,
     owner: &Principal,
@@ -62,8 +64,9 @@ async fn create(
     if owner.kind() != USER || request.renewers.iter().any(|of| of.principal_type != USER) {
         return Err(ErrorCode::INVALID_PRINCIPAL_TYPE);
     }
-    let (key, now_ms) = (key(broker)?, broker.clock.now_ms());
-    let lifetime_ms = period(broker, "delegation.token.max.lifetime.ms", request.max_lifetime_ms);
+    let (key, now_ms) = (key(auth)?, cluster.clock.now_ms());
+    let lifetime_ms =
+        period(&cluster.configs, "delegation.token.max.lifetime.ms", request.max_lifetime_ms);
     let token = DelegationToken {
         owner: owner.clone(),
         requester: requester.clone(),
@@ -72,8 +75,8 @@ async fn create(
         expires_ms: now_ms,
         max_ms: now_ms.saturating_add(lifetime_ms),
     };
-    let token = token.lasting(now_ms, broker.configs.static_long(EXPIRY));
-    let id = submit(broker, CreateToken(token.clone())).await?;
+    let token = token.lasting(now_ms, cluster.configs.static_long(EXPIRY));
+    let id = submit(&cluster.controller, CreateToken(token.clone())).await?;
     Ok(CreateDelegationTokenResponse {
         issue_timestamp_ms: token.issued_ms,
         expiry_timestamp_ms: token.expires_ms,

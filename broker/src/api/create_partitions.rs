@@ -1,17 +1,16 @@
 //! CreatePartitions.
 
-use std::sync::Arc;
-
 use protocol::Str;
 use protocol::messages::create_partitions_response::CreatePartitionsTopicResult;
 use protocol::messages::{CreatePartitionsRequest, CreatePartitionsResponse};
 use quorum::controller::{CreatePartitions, MorePartitions};
 
 use super::refusal;
-use crate::context::{Broker, RequestContext};
+use crate::cluster::ControllerHandle;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    controller: &ControllerHandle,
     _ctx: &RequestContext,
     request: CreatePartitionsRequest,
     _version: i16,
@@ -26,7 +25,7 @@ pub(crate) async fn handle(
     });
     let command =
         CreatePartitions { topics: topics.collect(), validate_only: request.validate_only };
-    let results = match broker.controller.submit(command).await {
+    let results = match controller.submit(command).await {
         Ok(answers) => names
             .into_iter()
             .zip(answers)

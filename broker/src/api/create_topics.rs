@@ -1,7 +1,5 @@
 //! CreateTopics.
 
-use std::sync::Arc;
-
 use protocol::Str;
 use protocol::messages::create_topics_request::CreatableTopic;
 use protocol::messages::create_topics_response::{CreatableTopicConfigs, CreatableTopicResult};
@@ -9,11 +7,13 @@ use protocol::messages::{CreateTopicsRequest, CreateTopicsResponse};
 use quorum::controller::{CreateTopicError, CreateTopics, CreatedTopic, NewTopic};
 
 use super::refusal;
-use crate::config::{Update, topic_configs};
-use crate::context::{Broker, RequestContext};
+use crate::cluster::Cluster;
+use crate::config::{Configs, Update, topic_configs};
+use crate::image_cell::ImageCell;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
     _ctx: &RequestContext,
     request: CreateTopicsRequest,
     _version: i16,
@@ -21,11 +21,11 @@ pub(crate) async fn handle(
     let names: Vec<Str> = request.topics.iter().map(|topic| topic.name.clone()).collect();
     let topics = request.topics.iter().map(new_topic).collect();
     let command = CreateTopics { topics, validate_only: request.validate_only };
-    let topics = match broker.controller.submit(command).await {
+    let topics = match cluster.controller.submit(command).await {
         Ok(answers) => names
             .into_iter()
             .zip(answers)
-            .map(|(name, answer)| result(broker, name, answer))
+            .map(|(name, answer)| result(&cluster.image, &cluster.configs, name, answer))
             .collect(),
         Err(error) => {
             let (error_code, error_message) = refusal(&error);
@@ -60,7 +60,8 @@ fn new_topic(topic: &CreatableTopic) -> NewTopic {
 }
 
 fn result(
-    broker: &Broker,
+    images: &ImageCell,
+    configs: &Configs,
     name: Str,
     answer: Result<CreatedTopic, CreateTopicError>,
 ) -> CreatableTopicResult {
@@ -70,7 +71,7 @@ fn result(
             topic_id: created.topic_id,
             num_partitions: created.num_partitions,
             replication_factor: created.replication_factor,
-            configs: Some(configs(broker, &created)),
+            configs: Some(effective_configs(images, configs, &created)),
             ..Default::default()
         },
         Err(error) => CreatableTopicResult {
@@ -85,15 +86,19 @@ fn result(
 }
 
 /// What holds for the topic (KIP-525): what the request set, and for the rest what the broker says.
-fn configs(broker: &Broker, created: &CreatedTopic) -> Vec<CreatableTopicConfigs> {
+fn effective_configs(
+    images: &ImageCell,
+    configs: &Configs,
+    created: &CreatedTopic,
+) -> Vec<CreatableTopicConfigs> {
     const DYNAMIC_TOPIC: i8 = 1;
     const DEFAULT: i8 = 5;
-    let image = broker.image();
+    let image = images.load();
     topic_configs()
         .map(|def| {
             let (value, config_source) = match created.configs.get(def.name) {
                 Some(value) => (value.clone(), DYNAMIC_TOPIC),
-                None => (broker.configs.topic_default(&image, def.name), DEFAULT),
+                None => (configs.topic_default(&image, def.name), DEFAULT),
             };
             CreatableTopicConfigs {
                 name: Str::from(def.name),

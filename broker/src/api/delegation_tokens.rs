@@ -1,7 +1,5 @@
 //! RenewDelegationToken and ExpireDelegationToken, and what all requests about tokens share.
 
-use std::sync::Arc;
-
 use protocol::ErrorCode;
 use protocol::messages::{
     ExpireDelegationTokenRequest, ExpireDelegationTokenResponse, RenewDelegationTokenRequest,
@@ -12,34 +10,38 @@ use security::Principal;
 use security::token::TokenKey;
 
 use super::refusal;
-use crate::context::{Broker, RequestContext};
-use crate::session::{Identity, Proof};
+use crate::cluster::{Cluster, ControllerHandle};
+use crate::config::Configs;
+use crate::login::Authenticator;
+use crate::session::{Identity, Proof, RequestContext};
 
 pub(super) const EXPIRY: &str = "delegation.token.expiry.time.ms";
 /// Earlier versions of the responses that describe a token cannot say who asked for it.
 pub(super) const FIRST_WITH_REQUESTER: i16 = 3;
 
 pub(crate) async fn renew(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
+    auth: &Authenticator,
     ctx: &RequestContext,
     request: RenewDelegationTokenRequest,
     _version: i16,
 ) -> RenewDelegationTokenResponse {
-    let period_ms = period(broker, EXPIRY, request.renew_period_ms);
+    let period_ms = period(&cluster.configs, EXPIRY, request.renew_period_ms);
     let (error_code, expiry_timestamp_ms) =
-        fields(change(broker, ctx, &request.hmac, period_ms).await);
+        fields(change(cluster, auth, ctx, &request.hmac, period_ms).await);
     RenewDelegationTokenResponse { error_code, expiry_timestamp_ms, ..Default::default() }
 }
 
 pub(crate) async fn expire(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
+    auth: &Authenticator,
     ctx: &RequestContext,
     request: ExpireDelegationTokenRequest,
     _version: i16,
 ) -> ExpireDelegationTokenResponse {
     let period_ms = request.expiry_time_period_ms;
     let (error_code, expiry_timestamp_ms) =
-        fields(change(broker, ctx, &request.hmac, period_ms).await);
+        fields(change(cluster, auth, ctx, &request.hmac, period_ms).await);
     ExpireDelegationTokenResponse { error_code, expiry_timestamp_ms, ..Default::default() }
 }
 
@@ -48,17 +50,18 @@ fn fields(expiry: Result<i64, ErrorCode>) -> (i16, i64) {
 }
 
 async fn change(
-    broker: &Broker,
+    cluster: &Cluster,
+    auth: &Authenticator,
     ctx: &RequestContext,
     hmac: &[u8],
     period_ms: i64,
 ) -> Result<i64, ErrorCode> {
     check_client(&ctx.identity)?;
-    let (key, image) = (key(broker)?, broker.image());
+    let (key, image) = (key(auth)?, cluster.image());
     let found = image.tokens().iter().find(|(id, _)| key.is_hmac_of(id, hmac));
     let id = found.ok_or(ErrorCode::DELEGATION_TOKEN_NOT_FOUND)?.0.to_owned();
-    let (principal, now_ms) = (ctx.identity.principal.clone(), broker.clock.now_ms());
-    submit(broker, ChangeToken { id, principal, period_ms, now_ms }).await
+    let (principal, now_ms) = (ctx.identity.principal.clone(), cluster.clock.now_ms());
+    submit(&cluster.controller, ChangeToken { id, principal, period_ms, now_ms }).await
 }
 
 /// Tokens are for clients with credentials of their own: a token must not prolong itself.
@@ -67,20 +70,20 @@ pub(crate) fn check_client(client: &Identity) -> Result<(), ErrorCode> {
     is_known.then_some(()).ok_or(ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)
 }
 
-pub(super) fn key(broker: &Broker) -> Result<&TokenKey, ErrorCode> {
-    broker.logins.token_key.as_ref().ok_or(ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED)
+pub(super) fn key(auth: &Authenticator) -> Result<&TokenKey, ErrorCode> {
+    auth.logins.token_key.as_ref().ok_or(ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED)
 }
 
 /// The period of a config, or a shorter one that the client asks for.
-pub(super) fn period(broker: &Broker, config: &str, asked_ms: i64) -> i64 {
-    let longest = broker.configs.static_long(config);
+pub(super) fn period(configs: &Configs, config: &str, asked_ms: i64) -> i64 {
+    let longest = configs.static_long(config);
     if asked_ms > 0 { asked_ms.min(longest) } else { longest }
 }
 
-pub(super) async fn submit<C, T>(broker: &Broker, command: C) -> Result<T, ErrorCode>
+pub(super) async fn submit<C, T>(controller: &ControllerHandle, command: C) -> Result<T, ErrorCode>
 where
     C: Command<Answer = Result<T, ErrorCode>> + Send + 'static,
     T: Send + 'static,
 {
-    broker.controller.submit(command).await.map_err(|error| ErrorCode(refusal(&error).0))?
+    controller.submit(command).await.map_err(|error| ErrorCode(refusal(&error).0))?
 }

@@ -10,7 +10,8 @@ use security::acl::Acl;
 
 use super::acls::{NO_AUTHORIZER, log_changes, parse_filter, refused};
 use super::refusal;
-use crate::context::{Broker, RequestContext};
+use crate::context::Broker;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
@@ -22,8 +23,11 @@ pub(crate) async fn handle(
         if broker.authorization.is_on() { parse_filter(filter) } else { Err(NO_AUTHORIZER) }
     };
     let filters: Vec<_> = request.filters.iter().map(parse).collect();
-    let answer =
-        broker.controller.submit(DeleteAcls(filters.iter().flatten().cloned().collect())).await;
+    let answer = broker
+        .cluster
+        .controller
+        .submit(DeleteAcls(filters.iter().flatten().cloned().collect()))
+        .await;
     let answer = answer.map_err(|error| refusal(&error)).and_then(|answer| answer.map_err(refused));
     log_changes(broker, ctx, ApiKey::DeleteAcls, answer.iter().flatten().flatten());
     // One list for each valid filter, in their order.

@@ -1,22 +1,21 @@
 //! DeleteGroups: empty groups, with their offsets.
 
-use std::sync::Arc;
-
 use protocol::ErrorCode;
 use protocol::messages::delete_groups_response::DeletableGroupResult;
 use protocol::messages::{DeleteGroupsRequest, DeleteGroupsResponse};
 
-use crate::context::{Broker, RequestContext};
+use crate::group::GroupCoordinator;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    coordinator: &GroupCoordinator,
     _ctx: &RequestContext,
     request: DeleteGroupsRequest,
     _version: i16,
 ) -> DeleteGroupsResponse {
     let mut results = Vec::with_capacity(request.groups_names.len());
     for group_id in request.groups_names {
-        let deleted = broker.groups.delete(&group_id).await;
+        let deleted = coordinator.delete(&group_id).await;
         let error = deleted.err().unwrap_or(ErrorCode::NONE);
         results.push(DeletableGroupResult { group_id, error_code: error.into() });
     }

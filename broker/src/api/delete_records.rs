@@ -11,8 +11,10 @@ use protocol::messages::delete_records_response::{
 use protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
 use tokio::time::Instant;
 
-use crate::context::{Broker, RequestContext};
+use crate::context::Broker;
+use crate::image_cell::ImageCell;
 use crate::partition::PartitionsView;
+use crate::session::RequestContext;
 
 /// Longest wait: a client's absurd timeout must not hold its request for ever.
 const MAX_TIMEOUT: Duration = Duration::from_secs(10 * 60);
@@ -52,7 +54,7 @@ pub(crate) async fn handle(
             partition.error_code = ErrorCode::KAFKA_STORAGE_ERROR.0;
         }
     }
-    wait_for_followers(broker, &view, &mut topics, deadline).await;
+    wait_for_followers(&broker.image, &view, &mut topics, deadline).await;
     DeleteRecordsResponse { topics, ..Default::default() }
 }
 
@@ -62,12 +64,12 @@ fn timeout(timeout_ms: i32) -> Duration {
 
 /// Replaces the leader's log start by the low watermark of each partition.
 async fn wait_for_followers(
-    broker: &Broker,
+    images: &ImageCell,
     view: &PartitionsView,
     topics: &mut [DeleteRecordsTopicResult],
     deadline: Instant,
 ) {
-    let is_alive = |id: i32| broker.image().is_active(id);
+    let is_alive = |id: i32| images.load().is_active(id);
     for topic in topics {
         let Some(hosted) = view.by_name(&topic.name) else { continue };
         let good = topic.partitions.iter_mut().filter(|p| p.error_code == ErrorCode::NONE.0);

@@ -1,7 +1,5 @@
 //! DeleteTopics.
 
-use std::sync::Arc;
-
 use protocol::messages::delete_topics_request::DeleteTopicState;
 use protocol::messages::delete_topics_response::DeletableTopicResult;
 use protocol::messages::{DeleteTopicsRequest, DeleteTopicsResponse};
@@ -9,10 +7,11 @@ use protocol::{Str, Uuid};
 use quorum::controller::{DeleteTopics, TopicRef};
 
 use super::refusal;
-use crate::context::{Broker, RequestContext};
+use crate::cluster::ControllerHandle;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    controller: &ControllerHandle,
     _ctx: &RequestContext,
     request: DeleteTopicsRequest,
     _version: i16,
@@ -23,7 +22,7 @@ pub(crate) async fn handle(
         .map(by_name_or_id)
         .chain(request.topic_names.into_iter().map(|name| TopicRef::Name(name.to_string())))
         .collect();
-    let responses = match broker.controller.submit(DeleteTopics { topics: topics.clone() }).await {
+    let responses = match controller.submit(DeleteTopics { topics: topics.clone() }).await {
         Ok(answers) => topics
             .iter()
             .zip(answers)

@@ -1,7 +1,5 @@
 //! DescribeAcls, by this node's metadata.
 
-use std::sync::Arc;
-
 use protocol::Str;
 use protocol::messages::delete_acls_request::DeleteAclsFilter;
 use protocol::messages::describe_acls_response::{AclDescription, DescribeAclsResource};
@@ -9,15 +7,18 @@ use protocol::messages::{DescribeAclsRequest, DescribeAclsResponse};
 use security::acl::Acl;
 
 use super::acls::{NO_AUTHORIZER, Refusal, parse_filter};
-use crate::context::{Broker, RequestContext};
+use crate::authorization::Authorization;
+use crate::image_cell::ImageCell;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    images: &ImageCell,
+    authorization: &Authorization,
     _ctx: &RequestContext,
     request: DescribeAclsRequest,
     _version: i16,
 ) -> DescribeAclsResponse {
-    match describe(broker, request) {
+    match describe(images, authorization, request) {
         Ok(resources) => DescribeAclsResponse { resources, ..Default::default() },
         Err((error_code, error_message)) => {
             DescribeAclsResponse { error_code, error_message, ..Default::default() }
@@ -26,10 +27,11 @@ pub(crate) async fn handle(
 }
 
 fn describe(
-    broker: &Broker,
+    images: &ImageCell,
+    authorization: &Authorization,
     request: DescribeAclsRequest,
 ) -> Result<Vec<DescribeAclsResource>, Refusal> {
-    if !broker.authorization.is_on() {
+    if !authorization.is_on() {
         return Err(NO_AUTHORIZER);
     }
     let filter = parse_filter(&DeleteAclsFilter {
@@ -41,7 +43,7 @@ fn describe(
         operation: request.operation,
         permission_type: request.permission_type,
     })?;
-    let image = broker.image();
+    let image = images.load();
     let acls: Vec<&Acl> = image.acls().index().iter().filter(|acl| filter.matches(acl)).collect();
     let patterns = acls.chunk_by(|a, b| {
         (a.resource_type, a.pattern_type, &a.resource_name)

@@ -7,7 +7,10 @@ use protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
 use protocol::{ErrorCode, Str};
 
 use super::metadata::CLUSTER_OPERATIONS;
-use crate::context::{Broker, RequestContext};
+use crate::cluster::Cluster;
+use crate::context::Broker;
+use crate::listener::Listeners;
+use crate::session::RequestContext;
 
 /// `endpoint_type` of brokers, and of controllers.
 const BROKERS: i8 = 1;
@@ -20,7 +23,7 @@ pub(crate) async fn handle(
     version: i16,
 ) -> DescribeClusterResponse {
     if !broker.is_broker_to(&ctx.identity) {
-        return controllers(broker, &request, version).await;
+        return controllers(&broker.cluster, &broker.listeners, &request, version).await;
     }
     if version >= 1 && request.endpoint_type != BROKERS {
         let message = "only brokers can be described here, ask with endpoint type 1";
@@ -47,8 +50,8 @@ pub(crate) async fn handle(
         .collect();
     DescribeClusterResponse {
         endpoint_type: BROKERS,
-        cluster_id: broker.cluster_id.clone(),
-        controller_id: broker.controller_for_clients(),
+        cluster_id: broker.cluster.id.clone(),
+        controller_id: broker.cluster.controller_for_clients(),
         brokers,
         cluster_authorized_operations: if request.include_cluster_authorized_operations {
             CLUSTER_OPERATIONS
@@ -61,7 +64,8 @@ pub(crate) async fn handle(
 
 /// The answer on a controller listener: where the voters are.
 async fn controllers(
-    broker: &Broker,
+    cluster: &Cluster,
+    listeners: &Listeners,
     request: &DescribeClusterRequest,
     version: i16,
 ) -> DescribeClusterResponse {
@@ -73,10 +77,10 @@ async fn controllers(
             ..Default::default()
         };
     }
-    let status = broker.quorum.status().await;
+    let status = cluster.quorum.status().await;
     let voters = status.iter().flat_map(|status| &status.voters);
     let located = voters.filter_map(|voter| {
-        let (host, port) = address(broker, voter.id)?;
+        let (host, port) = address(cluster, listeners, voter.id)?;
         Some(DescribeClusterBroker {
             broker_id: voter.id,
             host,
@@ -86,23 +90,27 @@ async fn controllers(
     });
     DescribeClusterResponse {
         endpoint_type: CONTROLLERS,
-        cluster_id: broker.cluster_id.clone(),
-        controller_id: broker.quorum.leader().node_id.unwrap_or(-1),
+        cluster_id: cluster.id.clone(),
+        controller_id: cluster.quorum.leader().node_id.unwrap_or(-1),
         brokers: located.collect(),
         ..Default::default()
     }
 }
 
 /// Where the quorum reaches a node, this one among them.
-pub(super) fn address(broker: &Broker, node: i32) -> Option<(Str, u16)> {
-    if node == broker.config.node_id {
-        return Some(broker.listeners.of_quorum().advertised.clone());
+pub(super) fn address(cluster: &Cluster, listeners: &Listeners, node: i32) -> Option<(Str, u16)> {
+    if node == cluster.node_id {
+        return Some(listeners.of_quorum().advertised.clone());
     }
-    broker.controllers.address(node).map(|(host, port)| (Str::from(host), port))
+    cluster.controllers.address(node).map(|(host, port)| (Str::from(host), port))
 }
 
 /// Where to look for a voter, which may have moved: for those who find out whether it is there.
-pub(super) fn voter_address(broker: &Broker, node: i32) -> Option<(Str, u16)> {
-    let said = broker.controllers.first_place(node).filter(|_| node != broker.config.node_id);
-    said.map(|(host, port)| (Str::from(host), port)).or_else(|| address(broker, node))
+pub(super) fn voter_address(
+    cluster: &Cluster,
+    listeners: &Listeners,
+    node: i32,
+) -> Option<(Str, u16)> {
+    let said = cluster.controllers.first_place(node).filter(|_| node != cluster.node_id);
+    said.map(|(host, port)| (Str::from(host), port)).or_else(|| address(cluster, listeners, node))
 }

@@ -1,7 +1,6 @@
 //! DescribeConfigs: every config with its value, where it comes from, and what would hold without it.
 
 use std::collections::HashSet;
-use std::sync::Arc;
 
 use protocol::messages::describe_configs_request::DescribeConfigsResource;
 use protocol::messages::describe_configs_response::{
@@ -13,25 +12,26 @@ use quorum::MetadataImage;
 use quorum::record::ConfigResource;
 
 use super::resource;
+use crate::cluster::Cluster;
 use crate::config::{
     ConfigDef, Configs, Entry, Kind, Source, Update, broker_configs, group_configs, topic_configs,
     without_effect,
 };
-use crate::context::{Broker, RequestContext};
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
     _ctx: &RequestContext,
     request: DescribeConfigsRequest,
     _version: i16,
 ) -> DescribeConfigsResponse {
-    let image = broker.image();
+    let image = cluster.image();
     let (synonyms, docs) = (request.include_synonyms, request.include_documentation);
     let results = request
         .resources
         .iter()
         .map(|asked| {
-            let (error, configs) = match describe(broker, &image, asked) {
+            let (error, configs) = match describe(cluster, &image, asked) {
                 Ok(found) => (None, found),
                 Err(error) => (Some(error), Vec::new()),
             };
@@ -59,7 +59,7 @@ struct Described {
 }
 
 fn describe(
-    broker: &Broker,
+    cluster: &Cluster,
     image: &MetadataImage,
     asked: &DescribeConfigsResource,
 ) -> Result<Vec<Described>, (ErrorCode, String)> {
@@ -79,23 +79,22 @@ fn describe(
             Ok(topic_configs()
                 .filter(wanted)
                 .map(|def| {
-                    let (value, entries) = broker.configs.explain_topic(image, topic, def);
+                    let (value, entries) = cluster.configs.explain_topic(image, topic, def);
                     let without_effect = without_effect::of_topic(def.name);
                     Described { def, without_effect, value, entries }
                 })
                 .collect())
         }
-        ConfigResource::Broker(Some(id)) if id == broker.config.node_id => Ok(broker_configs()
+        ConfigResource::Broker(Some(id)) if id == cluster.node_id => Ok(broker_configs()
             .filter(wanted)
             .map(|def| {
-                let (value, entries) = broker.configs.explain_broker(image, def);
+                let (value, entries) = cluster.configs.explain_broker(image, def);
                 let without_effect = without_effect::of_broker(def.name);
                 Described { def, without_effect, value, entries }
             })
             .collect()),
         ConfigResource::Broker(Some(id)) => {
-            let message =
-                format!("ask broker {id} itself: this is broker {}", broker.config.node_id);
+            let message = format!("ask broker {id} itself: this is broker {}", cluster.node_id);
             Err((ErrorCode::INVALID_REQUEST, message))
         }
         ConfigResource::Broker(None) => Ok(broker_configs()
@@ -113,7 +112,7 @@ fn describe(
         ConfigResource::Group(id) => Ok(group_configs()
             .filter(wanted)
             .map(|def| {
-                let (value, entries) = broker.configs.explain_group(image, &id, def);
+                let (value, entries) = cluster.configs.explain_group(image, &id, def);
                 Described { def, without_effect: None, value, entries }
             })
             .collect()),

@@ -1,7 +1,6 @@
 //! DescribeDelegationToken: tokens with their HMACs. Its rule takes out those that the client may not see.
 
 use std::collections::HashSet;
-use std::sync::Arc;
 
 use protocol::Str;
 use protocol::messages::describe_delegation_token_response::{
@@ -12,16 +11,19 @@ use security::Principal;
 use security::token::{DelegationToken, TokenKey};
 
 use super::delegation_tokens::{FIRST_WITH_REQUESTER, check_client, key};
-use crate::context::{Broker, RequestContext};
+use crate::image_cell::ImageCell;
+use crate::login::Authenticator;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    images: &ImageCell,
+    auth: &Authenticator,
     ctx: &RequestContext,
     request: DescribeDelegationTokenRequest,
     version: i16,
 ) -> DescribeDelegationTokenResponse {
     let client = &*ctx.identity;
-    let key = match check_client(client).and_then(|()| key(broker)) {
+    let key = match check_client(client).and_then(|()| key(auth)) {
         Ok(key) => key,
         Err(code) => {
             return DescribeDelegationTokenResponse { error_code: code.0, ..Default::default() };
@@ -34,7 +36,7 @@ pub(crate) async fn handle(
         let mut concerned = token.renewers.iter().chain([&token.owner, &token.requester]);
         owners.as_ref().is_none_or(|owners| concerned.any(|one| owners.contains(one)))
     };
-    let image = broker.image();
+    let image = images.load();
     let tokens = image.tokens().iter().filter(|(_, token)| is_wanted(token));
     let tokens = tokens.map(|(id, token)| described(key, id, token, version)).collect();
     DescribeDelegationTokenResponse { tokens, ..Default::default() }

@@ -1,14 +1,13 @@
 //! DescribeGroups: classic groups with their members.
 
 use std::collections::HashSet;
-use std::sync::Arc;
 
 use protocol::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
 use protocol::messages::{DescribeGroupsRequest, DescribeGroupsResponse};
 use protocol::{ErrorCode, Str};
 
-use crate::context::{Broker, RequestContext};
-use crate::group::{GroupDescription, MemberDescription};
+use crate::group::{GroupCoordinator, GroupDescription, MemberDescription};
+use crate::session::RequestContext;
 
 /// First version that says that a group does not exist; before, such a group is Dead.
 const GROUP_ID_NOT_FOUND_FROM: i16 = 6;
@@ -17,14 +16,14 @@ const GROUP_ID_NOT_FOUND_FROM: i16 = 6;
 pub(super) const ALL_OPERATIONS: i32 = 1 << 3 | 1 << 6 | 1 << 8 | 1 << 10 | 1 << 11;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    coordinator: &GroupCoordinator,
     _ctx: &RequestContext,
     request: DescribeGroupsRequest,
     version: i16,
 ) -> DescribeGroupsResponse {
     let with_operations = request.include_authorized_operations;
     let groups = distinct(request.groups).map(|id| {
-        let mut group = match broker.groups.describe(&id) {
+        let mut group = match coordinator.describe(&id) {
             Err(error) => failed(id, error),
             Ok(None) => missing(id, version),
             Ok(Some(description)) => described(id, description),

@@ -1,102 +1,16 @@
 //! DescribeLogDirs (KIP-113, KIP-827): how much this broker's partitions take in each of its log directories, and how far those are that
 //! move to another one.
 
-use std::collections::HashMap;
-use std::path::Path;
-use std::sync::Arc;
-
-use protocol::messages::describe_log_dirs_response::{
-    DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
-};
 use protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
-use protocol::{ErrorCode, Str, Uuid};
 
-use crate::context::{Broker, RequestContext};
-use crate::partition::Directory;
-
-/// What is in one directory, by topic.
-type Content = HashMap<Str, Vec<DescribeLogDirsPartition>>;
+use crate::partition::{Partitions, reports};
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    replicas: &Partitions,
     _ctx: &RequestContext,
     request: DescribeLogDirsRequest,
     _version: i16,
 ) -> DescribeLogDirsResponse {
-    describe(broker, &request)
-}
-
-/// What is asked for of this broker's log directories.
-pub(crate) fn describe(
-    broker: &Broker,
-    request: &DescribeLogDirsRequest,
-) -> DescribeLogDirsResponse {
-    let wanted = |topic: &str, partition: i32| {
-        request.topics.as_ref().is_none_or(|topics| {
-            let named = topics.iter().find(|wanted| wanted.topic == *topic);
-            named.is_some_and(|named| named.partitions.contains(&partition))
-        })
-    };
-    let mut contents: HashMap<Uuid, Content> = HashMap::new();
-    for partition in broker.partitions.view().online() {
-        if !wanted(&partition.topic, partition.index) {
-            continue;
-        }
-        let mut add = |directory: &Directory, (size, offset_lag): (u64, i64), is_future_key| {
-            let topics = contents.entry(directory.id).or_default();
-            topics.entry(partition.topic.clone()).or_default().push(DescribeLogDirsPartition {
-                partition_index: partition.index,
-                partition_size: i64::try_from(size).unwrap_or(i64::MAX),
-                offset_lag,
-                is_future_key,
-            });
-        };
-        add(&partition.home(), partition.size_and_lag(), false);
-        if let Some((size, lag, to)) = partition.future() {
-            add(&to, (size, lag), true);
-        }
-    }
-    let directories = broker.partitions.directories();
-    let mut results: Vec<_> = directories
-        .open()
-        .iter()
-        .map(|directory| {
-            if directory.has_failed() {
-                return offline(&directory.name);
-            }
-            online(directory, contents.remove(&directory.id).unwrap_or_default())
-        })
-        .collect();
-    results.extend(directories.closed().iter().map(|directory| offline(&directory.name)));
-    DescribeLogDirsResponse { results, ..Default::default() }
-}
-
-fn online(directory: &Directory, content: Content) -> DescribeLogDirsResult {
-    let space = disk_space(directory.log_dir.path());
-    let topics = content.into_iter();
-    DescribeLogDirsResult {
-        error_code: ErrorCode::NONE.0,
-        log_dir: Str::from(directory.name.clone()),
-        topics: topics
-            .map(|(name, partitions)| DescribeLogDirsTopic { name, partitions })
-            .collect(),
-        total_bytes: space.map_or(-1, |(total, _)| total),
-        usable_bytes: space.map_or(-1, |(_, usable)| usable),
-        ..Default::default()
-    }
-}
-
-fn offline(name: &str) -> DescribeLogDirsResult {
-    DescribeLogDirsResult {
-        error_code: ErrorCode::KAFKA_STORAGE_ERROR.0,
-        log_dir: Str::from(name.to_owned()),
-        ..Default::default()
-    }
-}
-
-/// Bytes of the volume, and those that are free.
-pub(crate) fn disk_space(dir: &Path) -> Option<(i64, i64)> {
-    let volume = rustix::fs::statvfs(dir).ok()?;
-    let bytes = |blocks: u64| i64::try_from(blocks.saturating_mul(volume.f_frsize)).ok();
-    Some((bytes(volume.f_blocks)?, bytes(volume.f_bavail)?))
+    reports::log_dirs(replicas, &request)
 }

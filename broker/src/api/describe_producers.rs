@@ -1,25 +1,23 @@
 //! DescribeProducers (KIP-664): the producers with an id that have written to a partition, and their running transactions.
 
-use std::sync::Arc;
-
 use protocol::messages::describe_producers_response::{
     PartitionResponse, ProducerState, TopicResponse,
 };
 use protocol::messages::{DescribeProducersRequest, DescribeProducersResponse};
 
-use crate::context::{Broker, RequestContext};
 use crate::partition::Partitions;
+use crate::session::RequestContext;
 
 /// Followers answer as well, with what they know.
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    replicas: &Partitions,
     _ctx: &RequestContext,
     request: DescribeProducersRequest,
     _version: i16,
 ) -> DescribeProducersResponse {
     let topics = request.topics.into_iter().map(|topic| {
         let indexes = topic.partition_indexes.iter();
-        let partitions = indexes.map(|index| describe(&broker.partitions, &topic.name, *index));
+        let partitions = indexes.map(|index| describe(replicas, &topic.name, *index));
         TopicResponse { partitions: partitions.collect(), name: topic.name }
     });
     DescribeProducersResponse { topics: topics.collect(), ..Default::default() }

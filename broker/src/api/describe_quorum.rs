@@ -1,7 +1,5 @@
 //! DescribeQuorum (KIP-595, KIP-836, KIP-853).
 
-use std::sync::Arc;
-
 use protocol::messages::describe_quorum_response::{
     Listener, Node, PartitionData, ReplicaState, TopicData,
 };
@@ -10,10 +8,10 @@ use protocol::{ErrorCode, Str, Uuid};
 use quorum::node::{QuorumStatus, ReplicaStatus};
 
 use super::describe_cluster::voter_address;
-use crate::context::{Broker, RequestContext};
-
-/// Kafka's name of the metadata log as a topic; it has one partition.
-pub(crate) const METADATA_TOPIC: &str = "__cluster_metadata";
+use crate::cluster::Cluster;
+use crate::cluster::metadata::METADATA_TOPIC;
+use crate::listener::Listeners;
+use crate::session::RequestContext;
 
 /// First version that says when replicas fetched.
 const WITH_TIMES: i16 = 1;
@@ -21,12 +19,13 @@ const WITH_TIMES: i16 = 1;
 const WITH_DIRECTORIES: i16 = 2;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
+    listeners: &Listeners,
     ctx: &RequestContext,
     request: DescribeQuorumRequest,
     version: i16,
 ) -> DescribeQuorumResponse {
-    let Some(status) = broker.quorum.status().await else {
+    let Some(status) = cluster.quorum.status().await else {
         return DescribeQuorumResponse {
             error_code: ErrorCode::BROKER_NOT_AVAILABLE.0,
             ..Default::default()
@@ -40,7 +39,7 @@ pub(crate) async fn handle(
             .map(|partition| {
                 let known = topic.topic_name == METADATA_TOPIC && partition.partition_index == 0;
                 if known {
-                    describe(broker, &status, version)
+                    describe(cluster, &status, version)
                 } else {
                     PartitionData {
                         partition_index: partition.partition_index,
@@ -53,14 +52,18 @@ pub(crate) async fn handle(
     });
     DescribeQuorumResponse {
         topics: topics.collect(),
-        nodes: if version >= WITH_DIRECTORIES { nodes(broker, ctx, &status) } else { Vec::new() },
+        nodes: if version >= WITH_DIRECTORIES {
+            nodes(cluster, listeners, ctx, &status)
+        } else {
+            Vec::new()
+        },
         ..Default::default()
     }
 }
 
-fn describe(broker: &Broker, status: &QuorumStatus, version: i16) -> PartitionData {
+fn describe(cluster: &Cluster, status: &QuorumStatus, version: i16) -> PartitionData {
     let states = |replicas: &[ReplicaStatus]| {
-        replicas.iter().map(|replica| state(broker, replica, version)).collect()
+        replicas.iter().map(|replica| state(cluster, replica, version)).collect()
     };
     PartitionData {
         leader_id: status.leader.unwrap_or(-1),
@@ -72,8 +75,8 @@ fn describe(broker: &Broker, status: &QuorumStatus, version: i16) -> PartitionDa
     }
 }
 
-fn state(broker: &Broker, replica: &ReplicaStatus, version: i16) -> ReplicaState {
-    let (wall_ms, monotonic_ms) = (broker.clock.now_ms(), broker.clock.monotonic_ms());
+fn state(cluster: &Cluster, replica: &ReplicaStatus, version: i16) -> ReplicaState {
+    let (wall_ms, monotonic_ms) = (cluster.clock.now_ms(), cluster.clock.monotonic_ms());
     // The quorum knows a clock that has nothing to do with the calendar.
     let wall = |at: Option<u64>| {
         at.map_or(-1, |at| {
@@ -98,8 +101,13 @@ fn state(broker: &Broker, replica: &ReplicaStatus, version: i16) -> ReplicaState
 }
 
 /// The voters at their controller listeners, as in Kafka. Without one, at the listener by which the client has come.
-fn nodes(broker: &Broker, ctx: &RequestContext, status: &QuorumStatus) -> Vec<Node> {
-    let (image, listeners) = (broker.image(), &broker.listeners);
+fn nodes(
+    cluster: &Cluster,
+    listeners: &Listeners,
+    ctx: &RequestContext,
+    status: &QuorumStatus,
+) -> Vec<Node> {
+    let (image, listeners) = (cluster.image(), listeners);
     let asked = &ctx.identity.listener;
     let is_further = listeners.controller_name().is_none() && !listeners.serves_quorum(asked);
     let listener = |voter: i32| {
@@ -108,7 +116,7 @@ fn nodes(broker: &Broker, ctx: &RequestContext, status: &QuorumStatus) -> Vec<No
         if let Some(of) = further.and_then(|of| image.endpoints().get(of, asked)) {
             return Some(Listener { name: asked.clone(), host: of.host.clone(), port: of.port });
         }
-        let (host, port) = voter_address(broker, voter)?;
+        let (host, port) = voter_address(cluster, listeners, voter)?;
         let name = match listeners.controller_name() {
             Some(name) => name.clone(),
             None if registered.is_some() => listeners.primary().name.clone(),

@@ -1,7 +1,5 @@
 //! DescribeTopicPartitions (KIP-966): partitions with their eligible leaders, page by page.
 
-use std::sync::Arc;
-
 use protocol::messages::describe_topic_partitions_response::{
     Cursor, DescribeTopicPartitionsResponsePartition, DescribeTopicPartitionsResponseTopic,
 };
@@ -11,16 +9,19 @@ use quorum::MetadataImage;
 use quorum::image::{PartitionImage, TopicImage};
 
 use super::metadata::TOPIC_OPERATIONS;
-use crate::context::{Broker, RequestContext};
-use crate::internal_topics::is_internal;
+use crate::config::Configs;
+use crate::image_cell::ImageCell;
+use crate::partition::is_internal;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    images: &ImageCell,
+    configs: &Configs,
     _ctx: &RequestContext,
     request: DescribeTopicPartitionsRequest,
     _version: i16,
 ) -> DescribeTopicPartitionsResponse {
-    let image = broker.image();
+    let image = images.load();
     let mut names: Vec<Str> = if request.topics.is_empty() {
         image.topics().iter().map(|topic| topic.name.clone()).collect()
     } else {
@@ -35,7 +36,7 @@ pub(crate) async fn handle(
             first = usize::try_from(cursor.partition_index).unwrap_or(0);
         }
     }
-    let most = broker.configs.static_long("max.request.partition.size.limit");
+    let most = configs.static_long("max.request.partition.size.limit");
     let most = usize::try_from(most).unwrap_or(1);
     let wanted = usize::try_from(request.response_partition_limit).unwrap_or(0);
     let mut left = if wanted == 0 { most } else { wanted.min(most) };

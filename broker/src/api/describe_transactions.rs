@@ -1,17 +1,16 @@
 //! DescribeTransactions (KIP-664).
 
-use std::sync::Arc;
-
 use protocol::messages::{DescribeTransactionsRequest, DescribeTransactionsResponse};
 
-use crate::context::{Broker, RequestContext};
+use crate::session::RequestContext;
+use crate::transactions::TransactionCoordinator;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    transactions: &TransactionCoordinator,
     _ctx: &RequestContext,
     request: DescribeTransactionsRequest,
     _version: i16,
 ) -> DescribeTransactionsResponse {
-    let states = request.transactional_ids.iter().map(|id| broker.transactions.describe(id));
+    let states = request.transactional_ids.iter().map(|id| transactions.describe(id));
     DescribeTransactionsResponse { transaction_states: states.collect(), ..Default::default() }
 }

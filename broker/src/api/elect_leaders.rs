@@ -1,21 +1,20 @@
 //! ElectLeaders (KIP-183, KIP-460).
 
-use std::sync::Arc;
-
 use protocol::Str;
 use protocol::messages::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
 use protocol::messages::{ElectLeadersRequest, ElectLeadersResponse};
 use quorum::controller::{ElectLeaders, Elections};
 
 use super::refusal;
-use crate::context::{Broker, RequestContext};
+use crate::cluster::ControllerHandle;
+use crate::session::RequestContext;
 
 /// First version that says which kind of election; before, the preferred replica is elected.
 const WITH_TYPE: i16 = 1;
 const UNCLEAN: i8 = 1;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    controller: &ControllerHandle,
     _ctx: &RequestContext,
     request: ElectLeadersRequest,
     version: i16,
@@ -28,7 +27,7 @@ pub(crate) async fn handle(
         each.collect()
     });
     let unclean = version >= WITH_TYPE && request.election_type == UNCLEAN;
-    match broker.controller.submit(ElectLeaders { unclean, partitions }).await {
+    match controller.submit(ElectLeaders { unclean, partitions }).await {
         Ok(elections) => ElectLeadersResponse {
             replica_election_results: results(elections),
             ..Default::default()

@@ -1,16 +1,15 @@
 //! EndTxn, versions 0 to 5: a producer commits or aborts its transaction. By version 5 it gets the epoch of the next one (KIP-890).
 
-use std::sync::Arc;
-
 use protocol::messages::{EndTxnRequest, EndTxnResponse};
 use transactions::coordinator::End;
 use transactions::{Producer, TransactionVersion};
 
 use super::as_fenced;
-use crate::context::{Broker, RequestContext};
+use crate::session::RequestContext;
+use crate::transactions::TransactionCoordinator;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    transactions: &TransactionCoordinator,
     _ctx: &RequestContext,
     request: EndTxnRequest,
     version: i16,
@@ -20,7 +19,7 @@ pub(crate) async fn handle(
         commit: request.committed,
         version: TransactionVersion::of_end_txn(version),
     };
-    match broker.transactions.end(&request.transactional_id, end).await {
+    match transactions.end(&request.transactional_id, end).await {
         Ok(Some(next)) => EndTxnResponse {
             producer_id: next.id,
             producer_epoch: next.epoch,

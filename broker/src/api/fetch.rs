@@ -12,24 +12,22 @@ mod session;
 use std::sync::Arc;
 use std::time::Duration;
 
-use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
+use protocol::messages::fetch_request::FetchTopic;
 use protocol::messages::fetch_response::{
     AbortedTransaction, EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, PartitionData,
 };
 use protocol::messages::{FetchRequest, FetchResponse};
 use protocol::records::Compression;
 use protocol::{ApiKey, ErrorCode, Records, Segment};
-use replica::ReadRange;
 use tokio::time::Instant;
 
-use crate::connection::{CloseReason, Reply};
-use crate::context::{Broker, RequestContext};
-use crate::dispatch::encode;
+use crate::connection::{Reply, encode};
+use crate::context::Broker;
+use crate::fetch_sessions::FIRST_EPOCH;
 use crate::partition::{
-    FetchWait, HostedTopic, Partition, PartitionRead, PartitionsView, ReadRequest, Reader,
+    FetchWait, HostedTopic, Partition, PartitionRead, PartitionsView, Reader, part,
 };
-
-pub(crate) use session::Sessions;
+use crate::session::{CloseReason, RequestContext};
 
 /// First version that names topics by id (KIP-516).
 const TOPIC_ID_VERSION: i16 = 13;
@@ -62,7 +60,7 @@ pub(crate) fn handle(
         }
     }
     if let Reader::Follower { .. } = reader
-        && request.session_epoch >= session::FIRST_EPOCH
+        && request.session_epoch >= FIRST_EPOCH
         && ctx.api_version >= TOPIC_ID_VERSION
     {
         return session::handle(broker, ctx, request, reader);
@@ -300,22 +298,5 @@ impl Fetch {
             data.current_leader = LeaderIdAndEpoch { leader_id, leader_epoch };
         }
         data
-    }
-}
-
-/// What of a fetch is asked of one partition when `used` bytes are taken. The first one with records returns a batch
-/// even above all limits (KIP-74): a client must be able to get past it.
-fn part(wanted: &FetchPartition, reader: Reader, max_bytes: usize, used: usize) -> ReadRequest {
-    let partition_max = usize::try_from(wanted.partition_max_bytes).unwrap_or(0);
-    ReadRequest {
-        range: ReadRange {
-            offset: wanted.fetch_offset,
-            max_bytes: partition_max.min(max_bytes.saturating_sub(used)),
-            min_one: used == 0,
-        },
-        leader_epoch: wanted.current_leader_epoch,
-        last_fetched_epoch: wanted.last_fetched_epoch,
-        log_start_offset: wanted.log_start_offset,
-        reader,
     }
 }

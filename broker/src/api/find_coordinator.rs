@@ -11,7 +11,9 @@ use quorum::MetadataImage;
 use quorum::image::BrokerImage;
 
 use super::coordinator_topic::{self, CoordinatorTopic, OFFSETS, TRANSACTIONS};
-use crate::context::{Broker, RequestContext};
+use crate::cluster::Cluster;
+use crate::listener::Listeners;
+use crate::session::RequestContext;
 use crate::transactions::{OFF, are_off};
 
 /// Key types; 2 are share groups.
@@ -21,7 +23,8 @@ const TRANSACTIONAL_ID: i8 = 1;
 const BATCHED_FROM: i16 = 4;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
+    listeners: &Listeners,
     ctx: &RequestContext,
     request: FindCoordinatorRequest,
     version: i16,
@@ -30,11 +33,11 @@ pub(crate) async fn handle(
     let mut coordinators = Vec::with_capacity(keys.len());
     for key in keys {
         let found = match request.key_type {
-            GROUP => find(broker, ctx, &OFFSETS, &key).await,
-            TRANSACTIONAL_ID if never_had_transactions(&broker.image()) => {
+            GROUP => find(cluster, listeners, ctx, &OFFSETS, &key).await,
+            TRANSACTIONAL_ID if never_had_transactions(&cluster.image()) => {
                 Err((ErrorCode::COORDINATOR_NOT_AVAILABLE, OFF.to_owned()))
             }
-            TRANSACTIONAL_ID => find(broker, ctx, &TRANSACTIONS, &key).await,
+            TRANSACTIONAL_ID => find(cluster, listeners, ctx, &TRANSACTIONS, &key).await,
             _ => Err((
                 ErrorCode::INVALID_REQUEST,
                 "only coordinators of consumer groups and transactions are served; share groups are not".to_owned(),
@@ -80,18 +83,19 @@ fn coordinator(key: Str, found: Found) -> Coordinator {
 }
 
 async fn find(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
+    listeners: &Listeners,
     ctx: &RequestContext,
     topic: &CoordinatorTopic,
     key: &str,
 ) -> Found {
-    let mut image = broker.image();
+    let mut image = cluster.image();
     if image.topic(topic.name).is_none() {
-        coordinator_topic::create(broker, topic).await?;
-        image = broker.image();
+        coordinator_topic::create(cluster, topic).await?;
+        image = cluster.image();
     }
     let found = leader(&image, topic.name, key).and_then(|leader| {
-        let (host, port) = broker.listeners.address_of(&image, leader, &ctx.identity.listener)?;
+        let (host, port) = listeners.address_of(&image, leader, &ctx.identity.listener)?;
         Some((leader.id, host, port))
     });
     found.ok_or_else(|| {

@@ -1,14 +1,13 @@
 //! Heartbeat.
 
-use std::sync::Arc;
-
 use protocol::ErrorCode;
 use protocol::messages::{HeartbeatRequest, HeartbeatResponse};
 
-use crate::context::{Broker, RequestContext};
+use crate::group::GroupCoordinator;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    coordinator: &GroupCoordinator,
     _ctx: &RequestContext,
     request: HeartbeatRequest,
     _version: i16,
@@ -16,7 +15,7 @@ pub(crate) async fn handle(
     let error = if request.group_id.is_empty() {
         ErrorCode::INVALID_GROUP_ID
     } else {
-        broker.groups.heartbeat(
+        coordinator.heartbeat(
             &request.group_id,
             &request.member_id,
             request.group_instance_id.as_ref(),

@@ -1,7 +1,5 @@
 //! IncrementalAlterConfigs (KIP-339), and what it shares with the older AlterConfigs.
 
-use std::sync::Arc;
-
 use protocol::messages::incremental_alter_configs_request::AlterConfigsResource;
 use protocol::messages::incremental_alter_configs_response::AlterConfigsResourceResponse;
 use protocol::messages::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse};
@@ -9,16 +7,17 @@ use protocol::{ErrorCode, Str};
 use quorum::controller::{AlterConfigs, ConfigOp, ResourceChange};
 
 use super::{refusal, resource};
-use crate::context::{Broker, RequestContext};
+use crate::cluster::ControllerHandle;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    controller: &ControllerHandle,
     _ctx: &RequestContext,
     request: IncrementalAlterConfigsRequest,
     _version: i16,
 ) -> IncrementalAlterConfigsResponse {
     let changes = request.resources.iter().map(change).collect();
-    let results = alter(broker, changes, request.validate_only).await;
+    let results = alter(controller, changes, request.validate_only).await;
     let responses = request
         .resources
         .into_iter()
@@ -38,12 +37,12 @@ pub(super) type Asked = Result<ResourceChange, (ErrorCode, String)>;
 
 /// Submits the changes that make sense in one command; one code and message for each, in their order.
 pub(super) async fn alter(
-    broker: &Arc<Broker>,
+    controller: &ControllerHandle,
     asked: Vec<Asked>,
     validate_only: bool,
 ) -> Vec<(i16, Option<Str>)> {
     let resources = asked.iter().filter_map(|one| one.as_ref().ok().cloned()).collect();
-    let answers = broker.controller.submit(AlterConfigs { resources, validate_only }).await;
+    let answers = controller.submit(AlterConfigs { resources, validate_only }).await;
     let mut answers = match answers {
         Ok(answers) => answers.into_iter(),
         Err(error) => {

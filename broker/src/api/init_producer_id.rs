@@ -1,26 +1,32 @@
 //! InitProducerId, versions 0 to 6: an id for an idempotent producer; for a transactional one, id and epoch that fence whoever had its
 //! transactional id before.
 
-use std::sync::Arc;
-
 use protocol::messages::{InitProducerIdRequest, InitProducerIdResponse};
 use protocol::{ErrorCode, Str};
 use transactions::Producer;
 use transactions::transaction::Initialize;
 
 use super::as_fenced;
-use crate::context::{Broker, RequestContext};
-use crate::transactions::are_off;
+use crate::cluster::Cluster;
+use crate::config::Configs;
+use crate::image_cell::ImageCell;
+use crate::producer_ids::ProducerIds;
+use crate::session::RequestContext;
+use crate::transactions::{TransactionCoordinator, are_off};
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
+    transactions: &TransactionCoordinator,
+    producer_ids: &ProducerIds,
     _ctx: &RequestContext,
     request: InitProducerIdRequest,
     version: i16,
 ) -> InitProducerIdResponse {
     let given = match &request.transactional_id {
-        Some(id) => transactional(broker, id, &request).await,
-        None => idempotent(broker, &request).await,
+        Some(id) => {
+            transactional(transactions, &cluster.image, &cluster.configs, id, &request).await
+        }
+        None => idempotent(cluster, producer_ids, &request).await,
     };
     match given {
         Ok(Producer { id: producer_id, epoch: producer_epoch }) => {
@@ -37,23 +43,26 @@ pub(crate) async fn handle(
 
 /// A producer that asks again with its old id and epoch (KIP-360) gets a new id as well: its sequences start anew in either case.
 async fn idempotent(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
+    producer_ids: &ProducerIds,
     request: &InitProducerIdRequest,
 ) -> Result<Producer, ErrorCode> {
     expected(request)?;
-    Ok(Producer { id: broker.producer_ids.next(broker).await?, epoch: 0 })
+    Ok(Producer { id: producer_ids.next(cluster).await?, epoch: 0 })
 }
 
 async fn transactional(
-    broker: &Arc<Broker>,
+    transactions: &TransactionCoordinator,
+    images: &ImageCell,
+    configs: &Configs,
     id: &Str,
     request: &InitProducerIdRequest,
 ) -> Result<Producer, ErrorCode> {
     let expected = expected(request)?;
-    if are_off(&broker.image()) {
+    if are_off(&images.load()) {
         return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
     }
-    if request.enable2_pc && !broker.configs.static_bool("transaction.two.phase.commit.enable") {
+    if request.enable2_pc && !configs.static_bool("transaction.two.phase.commit.enable") {
         return Err(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
     }
     if request.keep_prepared_txn {
@@ -61,7 +70,7 @@ async fn transactional(
         return Err(ErrorCode::UNSUPPORTED_VERSION);
     }
     let timeout_ms = (!request.enable2_pc).then_some(request.transaction_timeout_ms);
-    broker.transactions.init_producer_id(id, Initialize { timeout_ms, expected }).await
+    transactions.init_producer_id(id, Initialize { timeout_ms, expected }).await
 }
 
 /// Who asks, when it goes on after an error (KIP-360).

@@ -1,14 +1,13 @@
 //! JoinGroup. Waits until the rebalance is over.
 
-use std::sync::Arc;
-
 use bytes::Bytes;
+use groups::{Join, JoinAnswer};
 use protocol::messages::join_group_response::JoinGroupResponseMember;
 use protocol::messages::{JoinGroupRequest, JoinGroupResponse};
 use protocol::{ErrorCode, Str};
 
-use crate::context::{Broker, RequestContext};
-use groups::{Join, JoinAnswer};
+use crate::group::GroupCoordinator;
+use crate::session::RequestContext;
 
 /// First version in which a new member must come back with its id (KIP-394).
 const REQUIRES_MEMBER_ID_FROM: i16 = 4;
@@ -18,7 +17,7 @@ const NULLABLE_PROTOCOL_FROM: i16 = 7;
 const SKIPS_ASSIGNMENT_FROM: i16 = 9;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    coordinator: &GroupCoordinator,
     ctx: &RequestContext,
     request: JoinGroupRequest,
     version: i16,
@@ -27,7 +26,7 @@ pub(crate) async fn handle(
         let answer = JoinAnswer::error(request.member_id, ErrorCode::INVALID_GROUP_ID);
         return response(answer, version);
     }
-    let answer = broker.groups.join(&request.group_id, join(&request, ctx, version)).await;
+    let answer = coordinator.join(&request.group_id, join(&request, ctx, version)).await;
     response(answer, version)
 }
 

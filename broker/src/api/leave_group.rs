@@ -1,19 +1,18 @@
 //! LeaveGroup: one member (to v2) or several, static ones by their instance id.
 
-use std::sync::Arc;
-
+use groups::Leaving;
 use protocol::ErrorCode;
 use protocol::messages::leave_group_response::MemberResponse;
 use protocol::messages::{LeaveGroupRequest, LeaveGroupResponse};
 
-use crate::context::{Broker, RequestContext};
-use groups::Leaving;
+use crate::group::GroupCoordinator;
+use crate::session::RequestContext;
 
 /// First version with several members.
 const BATCHED_FROM: i16 = 3;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    coordinator: &GroupCoordinator,
     _ctx: &RequestContext,
     request: LeaveGroupRequest,
     version: i16,
@@ -31,7 +30,7 @@ pub(crate) async fn handle(
     } else {
         vec![Leaving { member_id: request.member_id, instance_id: None }]
     };
-    let codes = match broker.groups.leave(&request.group_id, &leaving).await {
+    let codes = match coordinator.leave(&request.group_id, &leaving).await {
         Ok(codes) => codes,
         Err(error) => return fail(error),
     };

@@ -1,17 +1,16 @@
 //! ListConfigResources (KIP-1142): what has configs of its own; version 0 lists client metrics, of which there are none.
 
-use std::sync::Arc;
-
 use protocol::Str;
 use protocol::messages::list_config_resources_response::ConfigResource as Listed;
 use protocol::messages::{ListConfigResourcesRequest, ListConfigResourcesResponse};
 use quorum::record::ConfigResource;
 
 use super::resource::{BROKER, GROUP, TOPIC};
-use crate::context::{Broker, RequestContext};
+use crate::image_cell::ImageCell;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    images: &ImageCell,
     _ctx: &RequestContext,
     request: ListConfigResourcesRequest,
     version: i16,
@@ -21,7 +20,7 @@ pub(crate) async fn handle(
     }
     let wanted =
         |kind: i8| request.resource_types.is_empty() || request.resource_types.contains(&kind);
-    let image = broker.image();
+    let image = images.load();
     let mut config_resources = Vec::new();
     let mut add = |resource_type: i8, resource_name: Str| {
         if wanted(resource_type) {

@@ -1,20 +1,19 @@
 //! ListGroups, filtered by state (v4) and type (v5).
 
-use std::sync::Arc;
-
 use protocol::Str;
 use protocol::messages::list_groups_response::ListedGroup;
 use protocol::messages::{ListGroupsRequest, ListGroupsResponse};
 
-use crate::context::{Broker, RequestContext};
+use crate::group::GroupCoordinator;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    coordinator: &GroupCoordinator,
     _ctx: &RequestContext,
     request: ListGroupsRequest,
     _version: i16,
 ) -> ListGroupsResponse {
-    let (error, groups) = broker.groups.list();
+    let (error, groups) = coordinator.list();
     let passes = |filter: &[Str], value: &str| {
         filter.is_empty() || filter.iter().any(|wanted| wanted.trim().eq_ignore_ascii_case(value))
     };

@@ -1,7 +1,5 @@
 //! ListOffsets, versions 1 to 11.
 
-use std::sync::Arc;
-
 use protocol::ErrorCode;
 use protocol::messages::list_offsets_request::ListOffsetsPartition;
 use protocol::messages::list_offsets_response::{
@@ -9,8 +7,8 @@ use protocol::messages::list_offsets_response::{
 };
 use protocol::messages::{ListOffsetsRequest, ListOffsetsResponse};
 
-use crate::context::{Broker, RequestContext};
-use crate::partition::{OffsetQuery, PartitionsView};
+use crate::partition::{OffsetQuery, Partitions, PartitionsView};
+use crate::session::RequestContext;
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
@@ -31,12 +29,12 @@ const NOT_AVAILABLE_VERSION: i16 = 5;
 
 /// Searches by time read from the disk and run on a thread that may wait for it.
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    replicas: &Partitions,
     _ctx: &RequestContext,
     request: ListOffsetsRequest,
     version: i16,
 ) -> ListOffsetsResponse {
-    let view = broker.partitions.view();
+    let view = replicas.view();
     let by_time = request.topics.iter().flat_map(|topic| &topic.partitions).any(searches);
     if !by_time {
         return answer(&view, &request, version);

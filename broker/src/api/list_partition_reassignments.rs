@@ -1,22 +1,21 @@
 //! ListPartitionReassignments (KIP-455): any broker's image tells.
 
-use std::sync::Arc;
-
 use protocol::messages::list_partition_reassignments_response::{
     OngoingPartitionReassignment, OngoingTopicReassignment,
 };
 use protocol::messages::{ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse};
 use quorum::image::TopicImage;
 
-use crate::context::{Broker, RequestContext};
+use crate::image_cell::ImageCell;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    images: &ImageCell,
     _ctx: &RequestContext,
     request: ListPartitionReassignmentsRequest,
     _version: i16,
 ) -> ListPartitionReassignmentsResponse {
-    let image = broker.image();
+    let image = images.load();
     let topics: Vec<OngoingTopicReassignment> = match &request.topics {
         None => image.topics().iter().filter_map(|topic| ongoing(topic, |_| true)).collect(),
         Some(wanted) => {

@@ -1,22 +1,21 @@
 //! ListTransactions, filtered by state and producer, by duration (version 1), and by a pattern of the id (version 2).
 
-use std::sync::Arc;
-
 use protocol::ErrorCode;
 use protocol::messages::{ListTransactionsRequest, ListTransactionsResponse};
 use regex::Regex;
 use transactions::coordinator::unknown_states;
 
-use crate::context::{Broker, RequestContext};
+use crate::session::RequestContext;
+use crate::transactions::TransactionCoordinator;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    transactions: &TransactionCoordinator,
     _ctx: &RequestContext,
     request: ListTransactionsRequest,
     _version: i16,
 ) -> ListTransactionsResponse {
     let unknown_state_filters = unknown_states(&request.state_filters);
-    let (code, transaction_states) = match list(broker, &request) {
+    let (code, transaction_states) = match list(transactions, &request) {
         Ok(states) => (ErrorCode::NONE, states),
         Err(code) => (code, Vec::new()),
     };
@@ -29,14 +28,12 @@ pub(crate) async fn handle(
 }
 
 fn list(
-    broker: &Broker,
+    transactions: &TransactionCoordinator,
     request: &ListTransactionsRequest,
 ) -> Result<Vec<protocol::messages::list_transactions_response::TransactionState>, ErrorCode> {
     let pattern = request.transactional_id_pattern.as_deref().filter(|text| !text.is_empty());
     // The whole id has to match, as in Kafka.
     let pattern = pattern.map(|text| Regex::new(&format!("^(?:{text})$"))).transpose();
     let pattern = pattern.map_err(|_| ErrorCode::INVALID_REGULAR_EXPRESSION)?;
-    broker
-        .transactions
-        .list(request, |id| pattern.as_ref().is_none_or(|pattern| pattern.is_match(id)))
+    transactions.list(request, |id| pattern.as_ref().is_none_or(|pattern| pattern.is_match(id)))
 }

@@ -12,11 +12,12 @@ use quorum::MetadataImage;
 use quorum::controller::check_topic_name;
 use quorum::image::{PartitionImage, TopicImage};
 
-use crate::authorization::Access;
+use super::rules::Access;
 use crate::cluster::to_controller;
 use crate::config::Configs;
-use crate::context::{Broker, RequestContext};
-use crate::internal_topics::is_internal;
+use crate::context::Broker;
+use crate::partition::is_internal;
+use crate::session::RequestContext;
 
 /// First version in which a request of no topics means none; before, it means all.
 const EMPTY_IS_NONE_VERSION: i16 = 1;
@@ -56,8 +57,8 @@ pub(crate) async fn handle(
         topic.topic_authorized_operations = operations;
     }
     let mut response = MetadataResponse {
-        cluster_id: Some(broker.cluster_id.clone()),
-        controller_id: broker.controller_for_clients(),
+        cluster_id: Some(broker.cluster.id.clone()),
+        controller_id: broker.cluster.controller_for_clients(),
         topics,
         cluster_authorized_operations: if request.include_cluster_authorized_operations {
             CLUSTER_OPERATIONS
@@ -103,7 +104,7 @@ async fn create_missing(
     let request =
         CreateTopicsRequest { topics, timeout_ms: CREATE_TIMEOUT_MS, ..Default::default() };
     let timeout = Duration::from_millis(CREATE_TIMEOUT_MS as u64);
-    match to_controller::call(broker, &request, timeout).await {
+    match to_controller::call(&broker.cluster, &request, timeout).await {
         Ok(answer) => {
             // What was created is on its way here.
             let created = |image: &MetadataImage| {

@@ -2,7 +2,7 @@
 //!
 //! A handler turns a request into a response; it must not know sockets or files. Those of `produce` and `fetch` are on
 //! the hot path: they return a [`crate::connection::Reply`] and allocate nothing for a record. All others are
-//! `async fn handle(broker, ctx, request, version) -> Response`.
+//! `async fn handle(services.., ctx, request, version) -> Response`.
 
 mod acls;
 pub(crate) mod add_offsets_to_txn;
@@ -40,7 +40,6 @@ pub(crate) mod describe_topic_partitions;
 pub(crate) mod describe_transactions;
 pub(crate) mod elect_leaders;
 pub(crate) mod end_txn;
-pub(crate) mod envelope;
 pub(crate) mod fetch;
 pub(crate) mod find_coordinator;
 pub(crate) mod heartbeat;
@@ -66,6 +65,7 @@ pub(crate) mod quorum_message;
 pub(crate) mod raft_voters;
 mod reachable;
 pub(crate) mod resource;
+pub(crate) mod rules;
 pub(crate) mod sasl;
 pub(crate) mod streams_group_describe;
 pub(crate) mod streams_group_heartbeat;
@@ -77,10 +77,9 @@ pub(crate) mod user_scram_credentials;
 pub(crate) mod write_txn_markers;
 
 use protocol::{ErrorCode, Str};
-
 use quorum::node::ProposeError;
 
-use crate::controller::SubmitError;
+use crate::cluster::SubmitError;
 
 /// Clients of old versions do not know PRODUCER_FENCED, and take INVALID_PRODUCER_EPOCH for the same.
 fn as_fenced(code: ErrorCode, knows_fenced: bool) -> ErrorCode {

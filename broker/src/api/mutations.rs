@@ -15,8 +15,9 @@ use protocol::messages::{
 use protocol::{ErrorCode, Str};
 use security::quota::{Kind, Quota};
 
-use crate::context::{Broker, RequestContext};
+use crate::context::Broker;
 use crate::quotas::{quota_of, throttle_time_ms};
+use crate::session::RequestContext;
 
 /// First versions whose clients know THROTTLING_QUOTA_EXCEEDED; older ones are served and delayed.
 const STRICT_CREATE_TOPICS: i16 = 6;
@@ -30,7 +31,7 @@ pub(crate) async fn create_topics(
     mut request: CreateTopicsRequest,
     version: i16,
 ) -> CreateTopicsResponse {
-    let handle = |request| super::create_topics::handle(broker, ctx, request, version);
+    let handle = |request| super::create_topics::handle(&broker.cluster, ctx, request, version);
     let Some(mut budget) = Budget::of(broker, ctx, version >= STRICT_CREATE_TOPICS) else {
         return handle(request).await;
     };
@@ -56,7 +57,9 @@ pub(crate) async fn create_partitions(
     mut request: CreatePartitionsRequest,
     version: i16,
 ) -> CreatePartitionsResponse {
-    let handle = |request| super::create_partitions::handle(broker, ctx, request, version);
+    let handle = |request| {
+        super::create_partitions::handle(&broker.cluster.controller, ctx, request, version)
+    };
     let Some(mut budget) = Budget::of(broker, ctx, version >= STRICT_CREATE_PARTITIONS) else {
         return handle(request).await;
     };
@@ -84,7 +87,8 @@ pub(crate) async fn delete_topics(
     mut request: DeleteTopicsRequest,
     version: i16,
 ) -> DeleteTopicsResponse {
-    let handle = |request| super::delete_topics::handle(broker, ctx, request, version);
+    let handle =
+        |request| super::delete_topics::handle(&broker.cluster.controller, ctx, request, version);
     let Some(mut budget) = Budget::of(broker, ctx, version >= STRICT_DELETE_TOPICS) else {
         return handle(request).await;
     };
@@ -124,7 +128,7 @@ struct Budget<'a> {
 
 impl<'a> Budget<'a> {
     fn of(broker: &'a Broker, ctx: &'a RequestContext, is_strict: bool) -> Option<Self> {
-        let quota = quota_of(broker, broker.image().quotas().all(), ctx, Kind::Mutation)?;
+        let quota = quota_of(&broker.usage, broker.image().quotas().all(), ctx, Kind::Mutation)?;
         Some(Self { broker, quota, is_strict, delay_ms: 0 })
     }
 

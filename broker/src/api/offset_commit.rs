@@ -1,7 +1,5 @@
 //! OffsetCommit. Topics by name, from v10 by id. Answered when the offsets are durable.
 
-use std::sync::Arc;
-
 use protocol::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
@@ -12,8 +10,10 @@ use protocol::messages::{OffsetCommitRequest, OffsetCommitResponse};
 use protocol::{ErrorCode, Str};
 use quorum::image::TopicImage;
 
-use crate::context::{Broker, RequestContext};
-use crate::group::{CommitPartition, Committer};
+use crate::config::Configs;
+use crate::group::{CommitPartition, Committer, GroupCoordinator};
+use crate::image_cell::ImageCell;
+use crate::session::RequestContext;
 
 /// First version that names topics by id.
 const TOPIC_IDS_FROM: i16 = 10;
@@ -21,12 +21,14 @@ const TOPIC_IDS_FROM: i16 = 10;
 const GROUP_ID_NOT_FOUND_FROM: i16 = 9;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    coordinator: &GroupCoordinator,
+    images: &ImageCell,
+    configs: &Configs,
     _ctx: &RequestContext,
     request: OffsetCommitRequest,
     version: i16,
 ) -> OffsetCommitResponse {
-    let (commits, codes) = check(broker, &request, version);
+    let (commits, codes) = check(images, configs, &request, version);
     let committer = Committer {
         group_id: request.group_id.clone(),
         member_id: request.member_id.clone(),
@@ -39,7 +41,7 @@ pub(crate) async fn handle(
             ErrorCode::ILLEGAL_GENERATION
         },
     };
-    let result = broker.groups.commit(&committer, &commits).await;
+    let result = coordinator.commit(&committer, &commits).await;
     let code = |checked: ErrorCode| match result {
         Err(error) => error,
         Ok(()) => checked,
@@ -62,11 +64,12 @@ pub(crate) async fn handle(
 
 /// What can be committed, and a code for each partition of each topic.
 fn check(
-    broker: &Broker,
+    images: &ImageCell,
+    configs: &Configs,
     request: &OffsetCommitRequest,
     version: i16,
 ) -> (Vec<CommitPartition>, Vec<Vec<ErrorCode>>) {
-    let (image, longest) = (broker.image(), longest_metadata(broker));
+    let (image, longest) = (images.load(), longest_metadata(configs));
     let mut commits = Vec::new();
     let codes = request.topics.iter().map(|topic| {
         let (found, unknown) = if version >= TOPIC_IDS_FROM {
@@ -81,8 +84,8 @@ fn check(
 }
 
 /// `offset.metadata.max.bytes`
-pub(super) fn longest_metadata(broker: &Broker) -> usize {
-    usize::try_from(broker.configs.static_long("offset.metadata.max.bytes")).unwrap_or(0)
+pub(super) fn longest_metadata(configs: &Configs) -> usize {
+    usize::try_from(configs.static_long("offset.metadata.max.bytes")).unwrap_or(0)
 }
 
 /// A code for each partition of a topic; those that can be committed are added to `commits`.

@@ -1,22 +1,23 @@
 //! OffsetDelete: forgets committed offsets of topics that the group does not consume.
 
-use std::sync::Arc;
-
 use protocol::messages::offset_delete_response::{
     OffsetDeleteResponsePartition, OffsetDeleteResponseTopic,
 };
 use protocol::messages::{OffsetDeleteRequest, OffsetDeleteResponse};
 use protocol::{ErrorCode, Str};
 
-use crate::context::{Broker, RequestContext};
+use crate::group::GroupCoordinator;
+use crate::image_cell::ImageCell;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    coordinator: &GroupCoordinator,
+    images: &ImageCell,
     _ctx: &RequestContext,
     request: OffsetDeleteRequest,
     _version: i16,
 ) -> OffsetDeleteResponse {
-    let image = broker.image();
+    let image = images.load();
     let known: Vec<(Str, i32)> = request
         .topics
         .iter()
@@ -24,7 +25,7 @@ pub(crate) async fn handle(
         .filter(|(topic, partition)| image.partition(topic, *partition).is_some())
         .map(|(topic, partition)| (topic.clone(), partition))
         .collect();
-    let codes = match broker.groups.delete_offsets(&request.group_id, &known).await {
+    let codes = match coordinator.delete_offsets(&request.group_id, &known).await {
         Ok(codes) => codes,
         Err(error) => {
             return OffsetDeleteResponse { error_code: error.into(), ..Default::default() };

@@ -1,7 +1,5 @@
 //! OffsetFetch: one group (to v7) or several; topics by name, from v10 by id.
 
-use std::sync::Arc;
-
 use protocol::messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopic};
 use protocol::messages::offset_fetch_response::{
     OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
@@ -11,8 +9,9 @@ use protocol::messages::{OffsetFetchRequest, OffsetFetchResponse};
 use protocol::{ErrorCode, Str, Uuid};
 use quorum::MetadataImage;
 
-use crate::context::{Broker, RequestContext};
-use crate::group::FetchedOffset;
+use crate::group::{FetchedOffset, GroupCoordinator};
+use crate::image_cell::ImageCell;
+use crate::session::RequestContext;
 
 /// First version with several groups.
 pub(crate) const BATCHED_FROM: i16 = 8;
@@ -22,35 +21,40 @@ pub(crate) const TOPIC_IDS_FROM: i16 = 10;
 pub(crate) const TOP_LEVEL_ERROR_FROM: i16 = 2;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    coordinator: &GroupCoordinator,
+    images: &ImageCell,
     _ctx: &RequestContext,
     request: OffsetFetchRequest,
     version: i16,
 ) -> OffsetFetchResponse {
     if version < BATCHED_FROM {
-        return one_group(broker, &request, version);
+        return one_group(coordinator, &request, version);
     }
-    let (image, require_stable) = (broker.image(), request.require_stable);
+    let (image, require_stable) = (images.load(), request.require_stable);
     let groups = request.groups.into_iter().map(|group| {
         let member = (group.member_id.as_deref(), group.member_epoch);
-        if let Err(error) = broker.groups.check_fetch(&group.group_id, member) {
+        if let Err(error) = coordinator.check_fetch(&group.group_id, member) {
             return failed_group(group.group_id, error);
         }
         if version >= TOPIC_IDS_FROM {
-            group_by_topic_ids(broker, &image, group, require_stable)
+            group_by_topic_ids(coordinator, &image, group, require_stable)
         } else {
-            group_by_topic_names(broker, group, require_stable)
+            group_by_topic_names(coordinator, group, require_stable)
         }
     });
     OffsetFetchResponse { groups: groups.collect(), ..Default::default() }
 }
 
-fn one_group(broker: &Broker, request: &OffsetFetchRequest, version: i16) -> OffsetFetchResponse {
+fn one_group(
+    coordinator: &GroupCoordinator,
+    request: &OffsetFetchRequest,
+    version: i16,
+) -> OffsetFetchResponse {
     let asked: Option<Vec<(Str, Vec<i32>)>> = request.topics.as_ref().map(|topics| {
         topics.iter().map(|t| (t.name.clone(), t.partition_indexes.clone())).collect()
     });
     let (error, topics) =
-        match broker.groups.fetch(&request.group_id, asked.as_deref(), request.require_stable) {
+        match coordinator.fetch(&request.group_id, asked.as_deref(), request.require_stable) {
             Ok(topics) => {
                 let found =
                     |(name, partitions): (Str, Vec<FetchedOffset>)| OffsetFetchResponseTopic {
@@ -77,14 +81,14 @@ fn failed_topic(topic: &OffsetFetchRequestTopic, error: ErrorCode) -> OffsetFetc
 }
 
 fn group_by_topic_names(
-    broker: &Broker,
+    coordinator: &GroupCoordinator,
     group: OffsetFetchRequestGroup,
     require_stable: bool,
 ) -> OffsetFetchResponseGroup {
     let asked: Option<Vec<(Str, Vec<i32>)>> = group.topics.map(|topics| {
         topics.into_iter().map(|topic| (topic.name, topic.partition_indexes)).collect()
     });
-    match broker.groups.fetch(&group.group_id, asked.as_deref(), require_stable) {
+    match coordinator.fetch(&group.group_id, asked.as_deref(), require_stable) {
         Err(error) => failed_group(group.group_id, error),
         Ok(topics) => {
             let topics = topics.into_iter().map(|(name, partitions)| OffsetFetchResponseTopics {
@@ -99,13 +103,13 @@ fn group_by_topic_names(
 
 /// A topic id that is not known is answered so; among all offsets of a group, those of deleted topics are left out.
 fn group_by_topic_ids(
-    broker: &Broker,
+    coordinator: &GroupCoordinator,
     image: &MetadataImage,
     group: OffsetFetchRequestGroup,
     require_stable: bool,
 ) -> OffsetFetchResponseGroup {
     let Some(asked) = group.topics else {
-        return match broker.groups.fetch(&group.group_id, None, require_stable) {
+        return match coordinator.fetch(&group.group_id, None, require_stable) {
             Err(error) => failed_group(group.group_id, error),
             Ok(topics) => {
                 let topics = topics.into_iter().filter_map(|(name, partitions)| {
@@ -128,7 +132,7 @@ fn group_by_topic_ids(
             continue;
         };
         let wanted = [(found.name.clone(), topic.partition_indexes)];
-        match broker.groups.fetch(&group.group_id, Some(&wanted), require_stable) {
+        match coordinator.fetch(&group.group_id, Some(&wanted), require_stable) {
             Err(error) => return failed_group(group.group_id, error),
             Ok(fetched) => {
                 topics.extend(fetched.into_iter().map(|(_, p)| by_id(topic.topic_id, p)));
@@ -136,7 +140,7 @@ fn group_by_topic_ids(
         }
     }
     if topics.is_empty()
-        && let Err(error) = broker.groups.fetch(&group.group_id, Some(&[]), require_stable)
+        && let Err(error) = coordinator.fetch(&group.group_id, Some(&[]), require_stable)
     {
         return failed_group(group.group_id, error);
     }

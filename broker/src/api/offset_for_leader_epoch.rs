@@ -1,7 +1,5 @@
 //! OffsetForLeaderEpoch, versions 2 to 4: where a leader epoch ends in our log (KIP-101, KIP-279, KIP-320).
 
-use std::sync::Arc;
-
 use protocol::ErrorCode;
 use protocol::messages::offset_for_leader_epoch_request::OffsetForLeaderPartition;
 use protocol::messages::offset_for_leader_epoch_response::{
@@ -9,16 +7,16 @@ use protocol::messages::offset_for_leader_epoch_response::{
 };
 use protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
-use crate::context::{Broker, RequestContext};
-use crate::partition::PartitionsView;
+use crate::partition::{Partitions, PartitionsView};
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    replicas: &Partitions,
     _ctx: &RequestContext,
     request: OffsetForLeaderEpochRequest,
     _version: i16,
 ) -> OffsetForLeaderEpochResponse {
-    let view = broker.partitions.view();
+    let view = replicas.view();
     let topics = request.topics.into_iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|wanted| {
             let found = find(&view, &topic.topic, wanted);

@@ -16,13 +16,13 @@ use protocol::messages::{ProduceRequest, ProduceResponse};
 use protocol::{ApiKey, ErrorCode, Str};
 
 use super::leader_hint::{self, Hints};
-use crate::connection::{CloseReason, Reply};
-use crate::context::{Broker, RequestContext};
-use crate::dispatch::encode;
+use crate::connection::{Reply, encode};
+use crate::context::Broker;
 use crate::partition::{
     Accepted, CommitOutcome, CommitWait, HostedTopic, PartitionsView, Produce, Refusal,
     Verification,
 };
+use crate::session::{CloseReason, RequestContext};
 
 /// First version that names topics by id.
 const TOPIC_ID_VERSION: i16 = 13;

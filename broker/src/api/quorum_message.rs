@@ -1,6 +1,5 @@
 //! QuorumMessage: one of our own, by which nodes' quorums speak (see `common/protocol/schemas/own`).
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::ErrorCode;
@@ -8,20 +7,23 @@ use protocol::messages::{QuorumMessageRequest, QuorumMessageResponse};
 use quorum::raft::{Request, Response};
 
 use super::describe_cluster::voter_address;
-use crate::context::{Broker, RequestContext};
+use crate::cluster::Cluster;
+use crate::listener::Listeners;
+use crate::session::RequestContext;
 
 /// Nobody waits longer for an answer.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
+    listeners: &Listeners,
     ctx: &RequestContext,
     request: QuorumMessageRequest,
     _version: i16,
 ) -> QuorumMessageResponse {
     let failed =
         |code: ErrorCode| QuorumMessageResponse { error_code: code.0, ..Default::default() };
-    if request.cluster_id != broker.cluster_id {
+    if request.cluster_id != cluster.id {
         tracing::warn!(
             peer = %ctx.identity.peer, node = request.node_id, cluster = %request.cluster_id,
             "refused a quorum message of another cluster"
@@ -38,22 +40,23 @@ pub(crate) async fn handle(
     let sender = &request.sender_endpoint;
     let has_moved = !sender.host.is_empty()
         && message.from.id == request.node_id
-        && broker.controllers.is_new_place(request.node_id, &sender.host, sender.port);
-    if has_moved && broker.quorum.status().await.is_some_and(|status| status.shows_place(&message))
+        && cluster.controllers.is_new_place(request.node_id, &sender.host, sender.port);
+    if has_moved && cluster.quorum.status().await.is_some_and(|status| status.shows_place(&message))
     {
-        broker.controllers.announced(request.node_id, &sender.host, sender.port);
+        cluster.controllers.announced(request.node_id, &sender.host, sender.port);
     }
-    let answered = broker.quorum.message(request.node_id, message);
+    let answered = cluster.quorum.message(request.node_id, message);
     match tokio::time::timeout(TIMEOUT, answered).await {
-        Ok(Some(response)) => answer(broker, &response),
+        Ok(Some(response)) => answer(cluster, listeners, &response),
         Ok(None) => failed(ErrorCode::BROKER_NOT_AVAILABLE),
         Err(_) => failed(ErrorCode::REQUEST_TIMED_OUT),
     }
 }
 
 /// The sender may have been told of no voter but those that the cluster began with, so it is told where the leader is.
-fn answer(broker: &Broker, response: &Response) -> QuorumMessageResponse {
-    let (host, port) = response.leader.and_then(|id| voter_address(broker, id)).unwrap_or_default();
+fn answer(cluster: &Cluster, listeners: &Listeners, response: &Response) -> QuorumMessageResponse {
+    let (host, port) =
+        response.leader.and_then(|id| voter_address(cluster, listeners, id)).unwrap_or_default();
     QuorumMessageResponse {
         message: response.to_bytes(),
         leader_id: response.leader.unwrap_or(-1),

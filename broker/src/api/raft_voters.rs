@@ -1,7 +1,5 @@
 //! AddRaftVoter and RemoveRaftVoter (KIP-853).
 
-use std::sync::Arc;
-
 use protocol::messages::{
     AddRaftVoterRequest, AddRaftVoterResponse, RemoveRaftVoterRequest, RemoveRaftVoterResponse,
 };
@@ -9,46 +7,47 @@ use protocol::{ErrorCode, Str};
 use quorum::node::{ChangeVotersError, VoterChange};
 use quorum::raft::Voter;
 
-use crate::context::{Broker, RequestContext};
+use crate::cluster::{Cluster, QuorumHandle};
+use crate::session::RequestContext;
 
 pub(crate) async fn add(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
     _ctx: &RequestContext,
     request: AddRaftVoterRequest,
     _version: i16,
 ) -> AddRaftVoterResponse {
     let voter = Voter { id: request.voter_id, directory_id: request.voter_directory_id };
     let cluster_id = request.cluster_id.as_deref();
-    let (error_code, error_message) = change(broker, cluster_id, VoterChange::Add(voter)).await;
+    let (error_code, error_message) = change(cluster, cluster_id, VoterChange::Add(voter)).await;
     AddRaftVoterResponse { error_code, error_message, ..Default::default() }
 }
 
 pub(crate) async fn remove(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
     _ctx: &RequestContext,
     request: RemoveRaftVoterRequest,
     _version: i16,
 ) -> RemoveRaftVoterResponse {
     let voter = Voter { id: request.voter_id, directory_id: request.voter_directory_id };
     let cluster_id = request.cluster_id.as_deref();
-    let (error_code, error_message) = change(broker, cluster_id, VoterChange::Remove(voter)).await;
+    let (error_code, error_message) = change(cluster, cluster_id, VoterChange::Remove(voter)).await;
     RemoveRaftVoterResponse { error_code, error_message, ..Default::default() }
 }
 
 async fn change(
-    broker: &Broker,
+    cluster: &Cluster,
     cluster_id: Option<&str>,
     change: VoterChange,
 ) -> (i16, Option<Str>) {
-    if cluster_id.is_some_and(|id| *id != *broker.cluster_id) {
+    if cluster_id.is_some_and(|id| *id != *cluster.id) {
         return (ErrorCode::INCONSISTENT_CLUSTER_ID.0, None);
     }
-    if lacks_directory(broker, change).await {
+    if lacks_directory(&cluster.quorum, change).await {
         let message =
             Str::from("the voter's directory id is needed (directory.id in its meta.properties)");
         return (ErrorCode::INVALID_REQUEST.0, Some(message));
     }
-    match broker.quorum.change_voters(change).await {
+    match cluster.quorum.change_voters(change).await {
         Ok(()) => (0, None),
         Err(error) => {
             let (code, message) = refusal(error);
@@ -58,11 +57,11 @@ async fn change(
 }
 
 /// Whether a change does not say which data folder it means. A voter that has never been there has none: it can be removed without.
-async fn lacks_directory(broker: &Broker, change: VoterChange) -> bool {
+async fn lacks_directory(quorum: &QuorumHandle, change: VoterChange) -> bool {
     match change {
         VoterChange::Add(voter) => voter.directory_id.is_zero(),
         VoterChange::Remove(voter) if voter.directory_id.is_zero() => {
-            let status = broker.quorum.status().await.unwrap_or_default();
+            let status = quorum.status().await.unwrap_or_default();
             !status.voters.iter().any(|of| of.id == voter.id && of.directory_id.is_zero())
         }
         VoterChange::Remove(_) => false,

@@ -1,16 +1,13 @@
 //! SaslHandshake and SaslAuthenticate where no login is due: [`crate::login`] answers all others before they get here.
 
-use std::sync::Arc;
-
 use protocol::messages::{
     SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
 };
 use protocol::{ErrorCode, Str};
 
-use crate::context::{Broker, RequestContext};
+use crate::session::RequestContext;
 
 pub(crate) async fn handshake(
-    _broker: &Arc<Broker>,
     _ctx: &RequestContext,
     _request: SaslHandshakeRequest,
     _version: i16,
@@ -19,7 +16,6 @@ pub(crate) async fn handshake(
 }
 
 pub(crate) async fn authenticate(
-    _broker: &Arc<Broker>,
     _ctx: &RequestContext,
     _request: SaslAuthenticateRequest,
     _version: i16,

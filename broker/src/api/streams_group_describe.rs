@@ -1,25 +1,24 @@
 //! StreamsGroupDescribe (KIP-1071): streams groups with their topologies, members and tasks.
 
-use std::sync::Arc;
-
 use protocol::messages::streams_group_describe_response::DescribedGroup;
 use protocol::messages::{StreamsGroupDescribeRequest, StreamsGroupDescribeResponse};
 use protocol::{ErrorCode, Str};
 
 use super::describe_groups::{ALL_OPERATIONS, distinct};
-use crate::context::{Broker, RequestContext};
+use crate::group::GroupCoordinator;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    coordinator: &GroupCoordinator,
     _ctx: &RequestContext,
     request: StreamsGroupDescribeRequest,
     _version: i16,
 ) -> StreamsGroupDescribeResponse {
-    let is_served = broker.groups.serves_streams_groups();
+    let is_served = coordinator.serves_streams_groups();
     let with_operations = request.include_authorized_operations;
     let describe = |group_id: Str| {
         let described = match is_served {
-            true => broker.groups.describe_streams(&group_id),
+            true => coordinator.describe_streams(&group_id),
             false => Err(ErrorCode::UNSUPPORTED_VERSION),
         };
         let mut group = described.unwrap_or_else(|error| DescribedGroup {

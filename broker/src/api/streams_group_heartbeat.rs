@@ -14,11 +14,12 @@ use protocol::{ApiKey, ErrorCode, Str};
 use quorum::controller::{MAX_PARTITIONS_PER_REQUEST, check_topic_name};
 
 use super::metadata::by_default;
-use crate::authorization::Access;
+use super::rules::Access;
 use crate::cluster::to_controller;
 use crate::config::Configs;
-use crate::context::{Broker, RequestContext};
-use crate::internal_topics::is_internal;
+use crate::context::Broker;
+use crate::partition::is_internal;
+use crate::session::RequestContext;
 
 /// How long a heartbeat waits for the controller; the next one tries again. The member's session runs meanwhile.
 const CREATE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -113,7 +114,7 @@ async fn create(
     }
     let timeout_ms = CREATE_TIMEOUT.as_millis() as i32;
     let request = CreateTopicsRequest { topics, timeout_ms, ..Default::default() };
-    let answer = to_controller::call(broker, &request, CREATE_TIMEOUT).await;
+    let answer = to_controller::call(&broker.cluster, &request, CREATE_TIMEOUT).await;
     let answer = answer.map_err(|error| format!("They are not created yet: {error}"))?;
     // Another member's heartbeat may have been faster.
     let are_there = [ErrorCode::NONE.0, ErrorCode::TOPIC_ALREADY_EXISTS.0];

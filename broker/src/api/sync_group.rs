@@ -1,16 +1,15 @@
 //! SyncGroup. Waits until the leader's assignment is durable.
 
-use std::sync::Arc;
-
 use bytes::Bytes;
+use groups::{Sync, SyncAnswer};
 use protocol::messages::{SyncGroupRequest, SyncGroupResponse};
 use protocol::{ErrorCode, Str};
 
-use crate::context::{Broker, RequestContext};
-use groups::{Sync, SyncAnswer};
+use crate::group::GroupCoordinator;
+use crate::session::RequestContext;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    coordinator: &GroupCoordinator,
     _ctx: &RequestContext,
     request: SyncGroupRequest,
     _version: i16,
@@ -18,7 +17,7 @@ pub(crate) async fn handle(
     let answer = if request.group_id.is_empty() {
         SyncAnswer::error(ErrorCode::INVALID_GROUP_ID)
     } else {
-        broker.groups.sync(&request.group_id, sync(&request)).await
+        coordinator.sync(&request.group_id, sync(&request)).await
     };
     SyncGroupResponse {
         error_code: answer.error.into(),

@@ -14,8 +14,11 @@ use protocol::messages::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 use protocol::{ErrorCode, Str, Uuid};
 
 use super::offset_commit::{check_topic, longest_metadata};
-use crate::context::{Broker, RequestContext};
+use crate::config::Configs;
+use crate::context::Broker;
 use crate::group::{Begin, CommitPartition, Committer};
+use crate::image_cell::ImageCell;
+use crate::session::RequestContext;
 use crate::transactions::{self, Writer};
 
 /// First version whose senders know that a coordinator may be loading.
@@ -31,7 +34,7 @@ pub(crate) async fn handle(
     request: TxnOffsetCommitRequest,
     version: i16,
 ) -> TxnOffsetCommitResponse {
-    let (commits, codes) = check(broker, &request);
+    let (commits, codes) = check(&broker.image, &broker.configs, &request);
     let result = match commits.is_empty() {
         true => Ok(()),
         false => commit(broker, &request, version, &commits).await,
@@ -81,12 +84,13 @@ async fn commit(
     };
     let verify = async |partition, begin: &Begin<'_>| {
         let asked = (Str::from(OFFSETS_TOPIC), partition);
-        let (begun, codes) = transactions::verify(broker, writer, || {
-            let begun = begin();
-            let asks = matches!(begun, Ok(Some(_)));
-            (begun, if asks { vec![asked.clone()] } else { Vec::new() })
-        })
-        .await;
+        let (begun, codes) =
+            transactions::verify(&broker.transactions, &broker.cluster, writer, || {
+                let begun = begin();
+                let asks = matches!(begun, Ok(Some(_)));
+                (begun, if asks { vec![asked.clone()] } else { Vec::new() })
+            })
+            .await;
         match codes.get(&asked).copied() {
             None | Some(ErrorCode::NONE) => begun,
             Some(error) => Err(error),
@@ -97,10 +101,11 @@ async fn commit(
 
 /// What can be committed, and a code for each partition of each topic.
 fn check(
-    broker: &Broker,
+    images: &ImageCell,
+    configs: &Configs,
     request: &TxnOffsetCommitRequest,
 ) -> (Vec<CommitPartition>, Vec<Vec<ErrorCode>>) {
-    let (image, longest) = (broker.image(), longest_metadata(broker));
+    let (image, longest) = (images.load(), longest_metadata(configs));
     let mut commits = Vec::new();
     let codes = request.topics.iter().map(|topic| {
         let found = image.topic(&topic.name).map(|found| &**found);

@@ -3,8 +3,6 @@
 mod open_transactions;
 mod support;
 
-use std::sync::Arc;
-
 use protocol::messages::update_features_request::FeatureUpdateKey;
 use protocol::messages::update_features_response::UpdatableFeatureResult;
 use protocol::messages::{UpdateFeaturesRequest, UpdateFeaturesResponse};
@@ -12,7 +10,9 @@ use protocol::{ErrorCode, Str};
 use quorum::controller::{FeatureUpdate, UpdateFeatures, UpdateFeaturesUnsafely};
 
 use super::refusal;
-use crate::context::{Broker, RequestContext};
+use crate::cluster::Cluster;
+use crate::session::RequestContext;
+use crate::transactions::TransactionCoordinator;
 
 /// First version with a kind of upgrade; before, there is a flag.
 const WITH_UPGRADE_TYPE: i16 = 1;
@@ -25,12 +25,13 @@ const SAFE_DOWNGRADE: i8 = 2;
 const UNSAFE_DOWNGRADE: i8 = 3;
 
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
+    transactions: &TransactionCoordinator,
     _ctx: &RequestContext,
     request: UpdateFeaturesRequest,
     version: i16,
 ) -> UpdateFeaturesResponse {
-    let updated = update(broker, &request, version).await;
+    let updated = update(cluster, transactions, &request, version).await;
     let (error_code, error_message) = updated.err().unwrap_or((0, None));
     if version >= WITHOUT_RESULTS {
         return UpdateFeaturesResponse { error_code, error_message, ..Default::default() };
@@ -49,7 +50,8 @@ pub(crate) async fn handle(
 }
 
 async fn update(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
+    transactions: &TransactionCoordinator,
     request: &UpdateFeaturesRequest,
     version: i16,
 ) -> Result<(), (i16, Option<Str>)> {
@@ -67,17 +69,17 @@ async fn update(
     });
     let validate_only = version >= WITH_UPGRADE_TYPE && request.validate_only;
     let command = UpdateFeatures { updates: updates.collect(), validate_only };
-    if let Some(why) = support::missing(broker, &command.updates).await {
+    if let Some(why) = support::missing(cluster, &command.updates).await {
         return Err(not_now(why));
     }
     // What is safe for one feature is not by what was asked for another.
     let submitted = if kinds.contains(&UNSAFE_DOWNGRADE) && !kinds.contains(&SAFE_DOWNGRADE) {
-        if let Some(why) = open_transactions::refusal(broker, &command).await {
+        if let Some(why) = open_transactions::refusal(cluster, transactions, &command).await {
             return Err(not_now(why));
         }
-        broker.controller.submit(UpdateFeaturesUnsafely(command)).await
+        cluster.controller.submit(UpdateFeaturesUnsafely(command)).await
     } else {
-        broker.controller.submit(command).await
+        cluster.controller.submit(command).await
     };
     let decided = submitted.map_err(|error| refusal(&error))?;
     decided.map_err(|error| (error.code().0, Some(Str::from(error.to_string()))))

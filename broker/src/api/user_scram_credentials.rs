@@ -1,7 +1,6 @@
 //! DescribeUserScramCredentials and AlterUserScramCredentials (KIP-554).
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use protocol::messages::alter_user_scram_credentials_response::AlterUserScramCredentialsResult as Altered;
 use protocol::messages::describe_user_scram_credentials_response::{
@@ -17,16 +16,18 @@ use quorum::image::CredentialsImage;
 use security::sasl::scram::Hash;
 
 use super::refusal;
-use crate::authorization::rules::{ClusterRequest, message};
-use crate::context::{Broker, RequestContext};
+use super::rules::{ClusterRequest, message};
+use crate::cluster::ControllerHandle;
+use crate::image_cell::ImageCell;
+use crate::session::RequestContext;
 
 pub(crate) async fn describe(
-    broker: &Arc<Broker>,
+    images: &ImageCell,
     _ctx: &RequestContext,
     request: DescribeUserScramCredentialsRequest,
     _version: i16,
 ) -> DescribeUserScramCredentialsResponse {
-    let image = broker.image();
+    let image = images.load();
     let mut is_repeated = BTreeMap::new();
     for user in request.users.iter().flatten() {
         is_repeated.entry(&*user.name).and_modify(|again| *again = true).or_insert(false);
@@ -67,7 +68,7 @@ fn described(image: &CredentialsImage, user: &str, is_repeated: bool) -> Describ
 }
 
 pub(crate) async fn alter(
-    broker: &Arc<Broker>,
+    controller: &ControllerHandle,
     _ctx: &RequestContext,
     request: AlterUserScramCredentialsRequest,
     _version: i16,
@@ -84,7 +85,7 @@ pub(crate) async fn alter(
         )
     });
     let command = AlterCredentials(removals.chain(upsertions).collect());
-    let outcomes = match broker.controller.submit(command).await {
+    let outcomes = match controller.submit(command).await {
         Ok(outcomes) => outcomes,
         Err(error) => return all_refused(&request, refusal(&error)),
     };

@@ -11,8 +11,9 @@ use protocol::messages::write_txn_markers_response::{
 };
 use protocol::messages::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
-use crate::context::{Broker, RequestContext};
+use crate::context::Broker;
 use crate::partition::Marker;
+use crate::session::RequestContext;
 
 /// Answers when all markers are committed, or cannot be.
 pub(crate) async fn handle(

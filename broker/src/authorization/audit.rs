@@ -40,7 +40,7 @@ impl Denials {
     }
 }
 
-pub(super) fn denied(
+pub(crate) fn denied(
     identity: &Identity,
     api: ApiKey,
     operation: Operation,
@@ -54,7 +54,7 @@ pub(super) fn denied(
     );
 }
 
-pub(super) fn allowed(identity: &Identity, api: ApiKey, resource: impl Display) {
+pub(crate) fn allowed(identity: &Identity, api: ApiKey, resource: impl Display) {
     tracing::info!(
         target: "audit", principal = %escaped(&identity.principal), address = %identity.peer.ip(), api = api.name(),
         resource = %escaped(&resource), "allowed"

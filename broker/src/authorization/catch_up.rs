@@ -1,6 +1,5 @@
 //! A node starts with the metadata of its last snapshot. It decides by ACLs only once it has those of the cluster.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -9,11 +8,9 @@ use protocol::messages::describe_quorum_request::{PartitionData, TopicData};
 use tokio::sync::Notify;
 
 use super::Authorization;
-use crate::api::describe_quorum::METADATA_TOPIC;
-use crate::cluster::to_controller;
-use crate::connection::CloseReason;
-use crate::context::Broker;
-use crate::session::Identity;
+use crate::cluster::metadata::METADATA_TOPIC;
+use crate::cluster::{Cluster, Lifecycle, to_controller};
+use crate::session::{CloseReason, Identity};
 
 /// So long a request waits for the ACLs.
 const LONGEST_WAIT: Duration = Duration::from_secs(30);
@@ -69,25 +66,30 @@ impl Authorization {
 }
 
 /// Called when a node has begun to serve. A broker has its own registration by then, and so all that came before it.
-pub(crate) async fn catch_up(broker: &Arc<Broker>) {
-    let is_needed = broker.authorization.is_on() || broker.logins.are_used();
-    if !is_needed || !broker.lifecycle.is_serving() {
+pub(crate) async fn catch_up(
+    authorization: &Authorization,
+    cluster: &Cluster,
+    lifecycle: &Lifecycle,
+    has_sasl: bool,
+) {
+    let is_needed = authorization.is_on() || has_sasl;
+    if !is_needed || !lifecycle.is_serving() {
         return;
     }
-    while !broker.roles.broker && reach_active_controller(broker).await.is_none() {
+    while !cluster.roles.broker && reach_active_controller(cluster).await.is_none() {
         tokio::time::sleep(BACKOFF).await;
     }
-    broker.authorization.caught_up.set();
+    authorization.caught_up.set();
 }
 
 /// Waits for the end of the active controller's log. Its high watermark would not do: a new leader's may be behind.
-async fn reach_active_controller(broker: &Arc<Broker>) -> Option<()> {
+async fn reach_active_controller(cluster: &Cluster) -> Option<()> {
     let topic =
         TopicData { topic_name: METADATA_TOPIC.into(), partitions: vec![PartitionData::default()] };
     let request = DescribeQuorumRequest { topics: vec![topic] };
-    let answer = to_controller::call(broker, &request, ATTEMPT).await.ok()?;
+    let answer = to_controller::call(cluster, &request, ATTEMPT).await.ok()?;
     let quorum = answer.topics.first()?.partitions.first()?;
     let leader = quorum.current_voters.iter().find(|voter| voter.replica_id == quorum.leader_id)?;
     let end = u64::try_from(leader.log_end_offset).ok()?;
-    tokio::time::timeout(ATTEMPT, broker.image.wait_for(|image| image.offset() >= end)).await.ok()
+    tokio::time::timeout(ATTEMPT, cluster.image.wait_for(|image| image.offset() >= end)).await.ok()
 }

@@ -1,53 +1,43 @@
 //! Whether a request may be handled. The table of APIs names a rule for each, which is applied before the handler.
 //!
-//! * [`access`]: what one client may do, by one image of the metadata.
-//! * [`rules`]: what each API needs, and how it is refused.
-//! * [`verdict`]: what a rule decides.
 //! * [`audit`]: the log of denials and changes.
 //! * [`catch_up`]: when a node that has started knows the ACLs.
 //!
 //! Invariant: until a node knows the ACLs that there were at its start, it allows nothing to anybody but super users.
 
-mod access;
-mod audit;
+pub(crate) mod audit;
 mod catch_up;
-pub(crate) mod rules;
-mod verdict;
 
-use security::Principal;
+use std::sync::Arc;
+
 use security::acl::{Authorizer, Operation, ResourceType};
 
-pub(crate) use access::Access;
-pub(crate) use audit::Denials;
-pub(crate) use catch_up::catch_up;
-pub(crate) use verdict::{Rule, Verdict};
-
-use crate::config::Configs;
-use crate::context::Broker;
+use crate::config::{Configs, super_users};
+use crate::image_cell::ImageCell;
 use crate::session::{Identity, Proof};
 
-/// The one value of `authorizer.class.name` that is known.
-pub(crate) const STANDARD_AUTHORIZER: &str =
-    "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+pub(crate) use audit::Denials;
+pub(crate) use catch_up::catch_up;
 
 /// A node's authorizer, if it has one.
 #[derive(Debug)]
 pub(crate) struct Authorization {
     authorizer: Option<Authorizer>,
     caught_up: catch_up::CaughtUp,
-    denials: Denials,
+    pub(crate) denials: Denials,
+    image: Arc<ImageCell>,
 }
 
 impl Authorization {
     /// The configs have been checked: a class that is not known has refused the start.
-    pub(crate) fn of(configs: &Configs) -> Self {
+    pub(crate) fn of(configs: &Configs, image: Arc<ImageCell>) -> Self {
         let is_on = !configs.static_text("authorizer.class.name").trim().is_empty();
         let authorizer = is_on.then(|| {
             let users = configs.static_text("super.users");
             let is_open = configs.static_bool("allow.everyone.if.no.acl.found");
             Authorizer::new(super_users(&users).flatten(), is_open)
         });
-        Self { authorizer, caught_up: Default::default(), denials: Default::default() }
+        Self { authorizer, caught_up: Default::default(), denials: Default::default(), image }
     }
 
     pub(crate) fn is_on(&self) -> bool {
@@ -55,7 +45,7 @@ impl Authorization {
     }
 
     /// The authorizer that a request has to pass.
-    fn authorizer_for(&self, identity: &Identity) -> Option<&Authorizer> {
+    pub(crate) fn authorizer_for(&self, identity: &Identity) -> Option<&Authorizer> {
         self.authorizer.as_ref().filter(|_| identity.proof != Proof::ThisNode)
     }
 
@@ -65,16 +55,7 @@ impl Authorization {
             self.caught_up.is_set() || authorizer.is_super_user(&identity.principal)
         })
     }
-}
 
-/// The principals of `super.users`.
-pub(crate) fn super_users(
-    text: &str,
-) -> impl Iterator<Item = Result<Principal, security::principal::PrincipalError>> {
-    text.split(';').map(str::trim).filter(|user| !user.is_empty()).map(str::parse)
-}
-
-impl Broker {
     /// Whether a client may do an operation on a resource; true without an authorizer. Nothing is logged.
     pub(crate) fn allows(
         &self,
@@ -83,10 +64,10 @@ impl Broker {
         of: ResourceType,
         name: &str,
     ) -> bool {
-        self.authorization.authorizer_for(identity).is_none_or(|authorizer| {
-            let (image, address) = (self.image(), identity.peer.ip());
+        self.authorizer_for(identity).is_none_or(|authorizer| {
+            let (image, address) = (self.image.load(), identity.peer.ip());
             let acls = image.acls().index();
-            self.authorization.can_decide(identity)
+            self.can_decide(identity)
                 && authorizer.allows(acls, &identity.principal, address, operation, of, name)
         })
     }

@@ -13,10 +13,10 @@ use protocol::messages::{DescribeQuorumRequest, DescribeQuorumResponse};
 use tokio_util::sync::CancellationToken;
 
 use super::quorum_thread::QuorumHandle;
-use super::roles::RolesError;
 use crate::config::Configs;
 use crate::listener::Listeners;
 use crate::peers::{Channel, PeerError, PeerSettings, Peers};
+use crate::roles::RolesError;
 
 const KEY: &str = "controller.quorum.bootstrap.servers";
 /// First version that says where the voters are.

@@ -1,11 +1,8 @@
 //! The wait of a broker that has just registered for the metadata that says so, while its logs are opened.
 
-use std::sync::Arc;
-
 use quorum::MetadataImage;
 
 use super::Lifecycle;
-use crate::context::Broker;
 use crate::image_cell::ImageCell;
 
 /// Offset in the heartbeats of a broker that does not act by any metadata yet: the controller leaves it fenced.
@@ -14,21 +11,21 @@ const NOTHING_APPLIED: i64 = -1;
 impl Lifecycle {
     /// Waits until this broker acts by metadata that holds its registration. Its logs are opened first, which may take longer than a
     /// session: heartbeats keep the session alive meanwhile, so that the broker goes on leading what nobody else has all records of.
-    pub(super) async fn catch_up(&self, broker: &Arc<Broker>) {
-        let (id, epoch) = (broker.config.node_id, broker.broker_epoch.load());
+    pub(super) async fn catch_up(&self) {
+        let (id, epoch) = (self.cluster.node_id, self.cluster.broker_epoch.load());
         tokio::select! {
-            () = wait_for_registration(&broker.image, id, epoch) => {}
-            () = self.beat_fenced(broker) => {}
+            () = wait_for_registration(&self.cluster.image, id, epoch) => {}
+            () = self.beat_fenced() => {}
         }
     }
 
     /// Sends heartbeats that leave this broker fenced. They do not ask for that by `WantFence`, as Kafka's do: one that the controller
     /// handles late would fence a broker that is up by then, and move every partition that it leads.
-    async fn beat_fenced(&self, broker: &Arc<Broker>) {
+    async fn beat_fenced(&self) {
         loop {
             tokio::time::sleep(self.heartbeat_interval).await;
             // Where the registration is not known any more, the first heartbeat after the wait finds out.
-            if let Err(error) = self.send_heartbeat(broker, NOTHING_APPLIED, false).await {
+            if let Err(error) = self.send_heartbeat(NOTHING_APPLIED, false).await {
                 tracing::warn!("heartbeat failed while logs are opened: {error}");
             }
         }
@@ -57,6 +54,7 @@ mod tests {
     use futures_util::FutureExt;
     use protocol::Uuid;
     use quorum::record::{BrokerRecord, MetadataRecord};
+    use std::sync::Arc;
 
     use super::*;
 

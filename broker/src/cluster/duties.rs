@@ -8,34 +8,35 @@ use quorum::controller::{BalanceLeaders, ElectMissingLeaders, FenceSilentBrokers
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use crate::context::Broker;
+use super::Cluster;
 
 /// How much later than its session's end a silent broker is fenced at most.
 const FENCE_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Runs until `stop`; does nothing while another node leads.
-pub(crate) async fn run(broker: Arc<Broker>, stop: CancellationToken) {
+pub(crate) async fn run(cluster: Arc<Cluster>, stop: CancellationToken) {
     tokio::select! {
         () = stop.cancelled() => {}
-        () = forever(&broker) => {}
+        () = forever(&cluster) => {}
     }
 }
 
-async fn forever(broker: &Broker) {
-    let configs = &broker.configs;
+async fn forever(cluster: &Cluster) {
+    let configs = &cluster.configs;
     let balance = configs.static_bool("auto.leader.rebalance.enable");
     let seconds = configs.static_long("leader.imbalance.check.interval.seconds");
     let interval = Duration::from_secs(u64::try_from(seconds).unwrap_or(0).max(1));
     let mut balanced = Instant::now();
     loop {
         sleep(FENCE_INTERVAL).await;
-        if !broker.quorum.leads() {
+        if !cluster.quorum.leads() {
             balanced = Instant::now();
             continue;
         }
-        let now_ms = broker.clock.monotonic_ms();
+        let now_ms = cluster.clock.monotonic_ms();
         // The leadership may have ended meanwhile; its successor does this as well.
-        if let Ok(fenced) = broker.controller.submit_for_others(FenceSilentBrokers { now_ms }).await
+        if let Ok(fenced) =
+            cluster.controller.submit_for_others(FenceSilentBrokers { now_ms }).await
             && !fenced.is_empty()
         {
             tracing::warn!(brokers = ?fenced, "fenced brokers that were not heard of");
@@ -43,9 +44,9 @@ async fn forever(broker: &Broker) {
         if balanced.elapsed() >= interval {
             balanced = Instant::now();
             let moved = if balance {
-                broker.controller.submit_for_others(BalanceLeaders).await
+                cluster.controller.submit_for_others(BalanceLeaders).await
             } else {
-                broker.controller.submit_for_others(ElectMissingLeaders).await
+                cluster.controller.submit_for_others(ElectMissingLeaders).await
             };
             if let Ok(moved @ 1..) = moved {
                 tracing::info!(partitions = moved, "elected preferred or missing leaders");

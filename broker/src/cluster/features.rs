@@ -1,6 +1,5 @@
 //! Raises the cluster's features to what this version supports: what brokers of older versions would not understand is off until then.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::messages::UpdateFeaturesRequest;
@@ -9,8 +8,7 @@ use protocol::{ErrorCode, Str};
 use quorum::MetadataImage;
 use quorum::features::SUPPORTED;
 
-use super::to_controller;
-use crate::context::Broker;
+use super::{Cluster, to_controller};
 
 /// `UpdateFeaturesRequest.UpgradeType`: no level gets lower.
 const UPGRADE: i8 = 1;
@@ -26,8 +24,8 @@ fn raisable(image: &MetadataImage) -> Vec<(&'static str, i16)> {
 ///
 /// # Errors
 /// Why none was: a node that does not support a level, or no active controller.
-pub(crate) async fn raise(broker: &Arc<Broker>) -> Result<Vec<(&'static str, i16)>, String> {
-    let raised = raisable(&broker.image());
+pub(crate) async fn raise(cluster: &Cluster) -> Result<Vec<(&'static str, i16)>, String> {
+    let raised = raisable(&cluster.image());
     if raised.is_empty() {
         return Ok(raised);
     }
@@ -42,7 +40,7 @@ pub(crate) async fn raise(broker: &Arc<Broker>) -> Result<Vec<(&'static str, i16
         feature_updates: raised.iter().map(update).collect(),
         ..Default::default()
     };
-    let answer = to_controller::call(broker, &request, TIMEOUT).await;
+    let answer = to_controller::call(cluster, &request, TIMEOUT).await;
     let answer = answer.map_err(|error| error.to_string())?;
     match ErrorCode(answer.error_code) {
         ErrorCode::NONE => Ok(raised),

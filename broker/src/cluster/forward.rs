@@ -1,7 +1,6 @@
 //! Clients' administrative requests reach the active controller through whichever broker they were sent to (KIP-590):
 //! the frame travels in an Envelope as it came, and the answer back as it was made.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
@@ -9,11 +8,9 @@ use protocol::messages::EnvelopeResponse;
 use protocol::{ErrorCode, Segment, frame};
 use tokio::time::Instant;
 
-use super::envelope;
-use crate::connection::CloseReason;
-use crate::context::{Broker, RequestContext};
-use crate::dispatch;
+use super::{Cluster, envelope};
 use crate::peers::Channel;
+use crate::session::{CloseReason, RequestContext};
 
 const VERSION: i16 = 0;
 /// How long a request waits for an active controller; then it is answered here, which says that there is none.
@@ -23,23 +20,23 @@ const BACKOFF: Duration = Duration::from_millis(50);
 
 /// Has the active controller answer a frame (without its length).
 pub(crate) async fn forward(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
     ctx: &RequestContext,
     frame: Bytes,
 ) -> Result<Vec<Segment>, CloseReason> {
     let deadline = Instant::now() + TIMEOUT;
     loop {
-        let leader = broker.quorum.leader().node_id;
+        let leader = cluster.quorum.leader().node_id;
         let late = Instant::now() >= deadline;
-        if late || leader == Some(broker.config.node_id) {
-            return dispatch::answer_frame_here(broker, &ctx.identity, frame).await;
+        if late || leader == Some(cluster.node_id) {
+            return cluster.answer_frame_here(&ctx.identity, frame).await;
         }
         if let Some(node) = leader {
-            match ask(broker, ctx, node, frame.clone(), deadline).await {
+            match ask(cluster, ctx, node, frame.clone(), deadline).await {
                 Asked::Answered(segments) => return Ok(segments),
                 // It would be refused again and again. Here it is refused for its own reason.
                 Asked::Refused => {
-                    return dispatch::answer_frame_here(broker, &ctx.identity, frame).await;
+                    return cluster.answer_frame_here(&ctx.identity, frame).await;
                 }
                 Asked::Elsewhere => {}
             }
@@ -58,7 +55,7 @@ enum Asked {
 }
 
 async fn ask(
-    broker: &Broker,
+    cluster: &Cluster,
     ctx: &RequestContext,
     node: i32,
     request_data: Bytes,
@@ -66,7 +63,7 @@ async fn ask(
 ) -> Asked {
     let Ok(envelope) = envelope::wrap(&ctx.identity, request_data) else { return Asked::Refused };
     let left = deadline.saturating_duration_since(Instant::now());
-    let answer = broker.controllers.call(node, Channel::Forwarded, VERSION, &envelope, left).await;
+    let answer = cluster.controllers.call(node, Channel::Forwarded, VERSION, &envelope, left).await;
     match answer {
         Ok(EnvelopeResponse { error_code: 0, response_data: Some(data) }) => match framed(data) {
             Some(segment) => Asked::Answered(vec![segment]),

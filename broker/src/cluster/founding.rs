@@ -5,10 +5,10 @@ use quorum::node::{Founding, QuorumNode};
 use storage::{DiskError, OsDisk};
 
 use super::bootstrap;
-use super::voters::StaticVoters;
 use crate::broker_config::BrokerConfig;
 use crate::config::Configs;
 use crate::peers::PeerSettings;
+use crate::voters::StaticVoters;
 
 const FOUND: &str = "controller.quorum.found.enable";
 

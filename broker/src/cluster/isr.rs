@@ -7,16 +7,16 @@ use futures_util::future::BoxFuture;
 use protocol::ErrorCode;
 use replica::IsrOutcome;
 
-use super::to_controller;
-use crate::context::Broker;
-use crate::replication::{IsrChanges, PartitionProposal, alter_partition};
+use super::{Cluster, to_controller};
+use crate::partition::PartitionProposal;
+use crate::replication::{IsrChanges, alter_partition};
 
 /// How long one batch may take, a change of controller included.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Asks the active controller.
 #[derive(Debug)]
-pub(crate) struct IsrToController(pub(crate) Arc<Broker>);
+pub(crate) struct IsrToController(pub(crate) Arc<Cluster>);
 
 impl IsrChanges for IsrToController {
     fn alter_partitions(
@@ -24,7 +24,7 @@ impl IsrChanges for IsrToController {
         proposals: Vec<PartitionProposal>,
     ) -> BoxFuture<'_, Vec<IsrOutcome>> {
         Box::pin(async move {
-            let (node_id, epoch) = (self.0.config.node_id, self.0.broker_epoch.load());
+            let (node_id, epoch) = (self.0.node_id, self.0.broker_epoch.load());
             let request = alter_partition::request(node_id, epoch, &proposals);
             let answer = match to_controller::call(&self.0, &request, TIMEOUT).await {
                 Ok(answer) => Some(answer),

@@ -22,10 +22,10 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::metadata::NewestImage;
-use super::to_controller;
-use crate::broker_epoch::BrokerEpoch;
-use crate::context::Broker;
+use super::{Cluster, to_controller};
 use crate::entropy::SystemEntropy;
+use crate::listener::Listeners;
+use crate::partition::Partitions;
 
 /// How long one registration or heartbeat may take, a change of controller included.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -54,7 +54,9 @@ pub(crate) struct Lifecycle {
     registration: Registration,
     newest: Arc<NewestImage>,
     pub(super) heartbeat_interval: Duration,
-    broker_epoch: Arc<BrokerEpoch>,
+    pub(super) cluster: Arc<Cluster>,
+    listeners: Arc<Listeners>,
+    partitions: Arc<Partitions>,
     /// Unfenced at least once in this life: clients are served.
     serving: AtomicBool,
     state: watch::Sender<State>,
@@ -71,11 +73,22 @@ impl Lifecycle {
     pub(crate) fn new(
         registration: Registration,
         newest: Arc<NewestImage>,
-        broker_epoch: Arc<BrokerEpoch>,
+        cluster: Arc<Cluster>,
+        listeners: Arc<Listeners>,
+        partitions: Arc<Partitions>,
         heartbeat_interval: Duration,
     ) -> Self {
         let (state, serving) = (watch::Sender::new(State::Starting), AtomicBool::new(false));
-        Self { registration, newest, heartbeat_interval, broker_epoch, serving, state }
+        Self {
+            registration,
+            newest,
+            heartbeat_interval,
+            cluster,
+            listeners,
+            partitions,
+            serving,
+            state,
+        }
     }
 
     /// Of a node that is a controller alone: nobody registers it, it leads no partitions, and it answers from the start.
@@ -97,26 +110,22 @@ impl Lifecycle {
     }
 
     /// Runs until `stop`, then gives leaderships away; ends without that on `shutdown`.
-    pub(crate) async fn run(
-        broker: Arc<Broker>,
-        stop: CancellationToken,
-        shutdown: CancellationToken,
-    ) {
-        let life = Self::live(&broker, &stop);
+    pub(crate) async fn run(self: Arc<Self>, stop: CancellationToken, shutdown: CancellationToken) {
+        let life = self.live(&stop);
         if shutdown.run_until_cancelled(life).await.is_some() {
-            broker.lifecycle.state.send_replace(State::MayStop);
+            self.state.send_replace(State::MayStop);
         }
     }
 
-    async fn live(broker: &Arc<Broker>, stop: &CancellationToken) {
+    async fn live(&self, stop: &CancellationToken) {
         let lived = async {
             loop {
                 let incarnation_id = SystemEntropy.uuid();
-                broker.lifecycle.register(broker, incarnation_id).await;
-                broker.lifecycle.catch_up(broker).await;
+                self.register(incarnation_id).await;
+                self.catch_up().await;
                 tokio::select! {
-                    () = broker.lifecycle.beat(broker) => {}
-                    () = broker.lifecycle.add_endpoints(broker, incarnation_id) => {}
+                    () = self.beat() => {}
+                    () = self.add_endpoints(incarnation_id) => {}
                 }
                 tracing::warn!(
                     "the controller does not know this broker any more; registering again"
@@ -127,7 +136,7 @@ impl Lifecycle {
             () = lived => {}
             () = stop.cancelled() => {}
         }
-        broker.lifecycle.leave(broker).await;
+        self.leave().await;
     }
 
     /// Waits until this broker's leaderships are given away, or cannot be.
@@ -137,13 +146,13 @@ impl Lifecycle {
     }
 
     /// Registers, however long that takes.
-    async fn register(&self, broker: &Arc<Broker>, incarnation_id: Uuid) {
+    async fn register(&self, incarnation_id: Uuid) {
         loop {
-            let request = self.request(broker, incarnation_id);
-            match to_controller::call(broker, &request, REQUEST_TIMEOUT).await {
+            let request = self.request(incarnation_id);
+            match to_controller::call(&self.cluster, &request, REQUEST_TIMEOUT).await {
                 Ok(answer) if answer.error_code == ErrorCode::NONE.0 => {
                     let epoch = answer.broker_epoch;
-                    self.broker_epoch.set(epoch);
+                    self.cluster.broker_epoch.set(epoch);
                     self.newest.registered(epoch);
                     let rack = self.registration.rack.as_deref();
                     tracing::info!(broker_epoch = epoch, rack, "registered");
@@ -161,16 +170,16 @@ impl Lifecycle {
 
     /// A controller of the first release keeps only the first endpoint. The same registration is sent again until a newer one has added
     /// the others. Never returns.
-    async fn add_endpoints(&self, broker: &Arc<Broker>, incarnation_id: Uuid) {
-        while broker.listeners.iter().count() > 1 {
-            let image = broker.image();
-            let own = image.broker(broker.config.node_id);
+    async fn add_endpoints(&self, incarnation_id: Uuid) {
+        while self.listeners.iter().count() > 1 {
+            let image = self.cluster.image();
+            let own = image.broker(self.cluster.node_id);
             match own.filter(|own| own.incarnation_id == incarnation_id) {
                 Some(own) if !image.endpoints().of(own).is_empty() => break,
                 Some(_) => {
-                    let request = self.request(broker, incarnation_id);
+                    let request = self.request(incarnation_id);
                     // The image shows whether it has worked.
-                    to_controller::call(broker, &request, REQUEST_TIMEOUT).await.ok();
+                    to_controller::call(&self.cluster, &request, REQUEST_TIMEOUT).await.ok();
                 }
                 None => {}
             }
@@ -180,22 +189,22 @@ impl Lifecycle {
         std::future::pending::<()>().await;
     }
 
-    fn request(&self, broker: &Broker, incarnation_id: Uuid) -> BrokerRegistrationRequest {
-        let known = self.broker_epoch.load();
+    fn request(&self, incarnation_id: Uuid) -> BrokerRegistrationRequest {
+        let known = self.cluster.broker_epoch.load();
         let features = quorum::features::SUPPORTED.iter().map(|feature| Feature {
             name: Str::from(feature.name),
             min_supported_version: feature.min,
             max_supported_version: feature.max,
         });
         // The inter-broker listener comes first: it is the address in the registration.
-        let listeners = broker.listeners.iter().map(|listener| Listener {
+        let listeners = self.listeners.iter().map(|listener| Listener {
             name: listener.name.clone(),
             host: listener.advertised.0.clone(),
             port: listener.advertised.1,
             security_protocol: listener.protocol as i16,
         });
         BrokerRegistrationRequest {
-            broker_id: broker.config.node_id,
+            broker_id: self.cluster.node_id,
             cluster_id: self.registration.cluster_id.clone(),
             incarnation_id,
             listeners: listeners.collect(),
@@ -213,18 +222,18 @@ impl Lifecycle {
     }
 
     /// Sends heartbeats until the registration is not known any more.
-    async fn beat(&self, broker: &Arc<Broker>) {
-        let mut writes = broker.partitions.directories().changes();
+    async fn beat(&self) {
+        let mut writes = self.partitions.directories().changes();
         loop {
             writes.mark_unchanged();
             let sent = Instant::now();
             let mut interval = self.heartbeat_interval;
-            match self.heartbeat(broker, false).await {
+            match self.heartbeat(false).await {
                 Ok(answer) if answer.error_code == ErrorCode::NONE.0 => {
                     if answer.is_fenced {
                         interval = EAGER_INTERVAL;
                     } else if !self.serving.load(Ordering::Acquire) {
-                        self.begin_to_serve(broker).await;
+                        self.begin_to_serve().await;
                     }
                 }
                 Ok(answer) if is_unknown(answer.error_code) => return,
@@ -243,11 +252,11 @@ impl Lifecycle {
 
     /// Clients are let in once this broker's own image says that it is unfenced, so that they find the leaders that it
     /// was just given.
-    async fn begin_to_serve(&self, broker: &Broker) {
-        let id = broker.config.node_id;
+    async fn begin_to_serve(&self) {
+        let id = self.cluster.node_id;
         let unfenced =
             |image: &quorum::MetadataImage| image.broker(id).is_some_and(|broker| !broker.fenced);
-        if timeout(REQUEST_TIMEOUT, broker.image.wait_for_opened(unfenced)).await.is_err() {
+        if timeout(REQUEST_TIMEOUT, self.cluster.image.wait_for_opened(unfenced)).await.is_err() {
             return;
         }
         self.serving.store(true, Ordering::Release);
@@ -256,43 +265,42 @@ impl Lifecycle {
 
     async fn heartbeat(
         &self,
-        broker: &Arc<Broker>,
         want_shut_down: bool,
     ) -> Result<BrokerHeartbeatResponse, to_controller::NoController> {
-        let applied = i64::try_from(broker.image().offset()).unwrap_or(i64::MAX);
-        self.send_heartbeat(broker, applied, want_shut_down).await
+        let applied = i64::try_from(self.cluster.image().offset()).unwrap_or(i64::MAX);
+        self.send_heartbeat(applied, want_shut_down).await
     }
 
     /// `applied`: offset of the metadata that this broker acts by.
     pub(super) async fn send_heartbeat(
         &self,
-        broker: &Arc<Broker>,
         applied: i64,
         want_shut_down: bool,
     ) -> Result<BrokerHeartbeatResponse, to_controller::NoController> {
-        let is_offline = broker.partitions.directories().are_offline();
+        let is_offline = self.partitions.directories().are_offline();
         let offline = is_offline.then_some(self.registration.directory_id);
         let request = BrokerHeartbeatRequest {
-            broker_id: broker.config.node_id,
-            broker_epoch: self.broker_epoch.load(),
+            broker_id: self.cluster.node_id,
+            broker_epoch: self.cluster.broker_epoch.load(),
             current_metadata_offset: applied,
             want_fence: false,
             want_shut_down,
             offline_log_dirs: offline.into_iter().collect(),
             ..Default::default()
         };
-        to_controller::call(broker, &request, REQUEST_TIMEOUT.min(self.heartbeat_interval)).await
+        to_controller::call(&self.cluster, &request, REQUEST_TIMEOUT.min(self.heartbeat_interval))
+            .await
     }
 
     /// Has the controller move what this broker leads.
-    async fn leave(&self, broker: &Arc<Broker>) {
-        if self.broker_epoch.load() < 0 {
+    async fn leave(&self) {
+        if self.cluster.broker_epoch.load() < 0 {
             return;
         }
         let begun = Instant::now();
         let mut answered = begun;
         while begun.elapsed() < STOP_TIMEOUT && answered.elapsed() < UNANSWERED_STOP {
-            match self.heartbeat(broker, true).await {
+            match self.heartbeat(true).await {
                 Ok(answer) if answer.error_code != ErrorCode::NONE.0 => {
                     // Somebody else is this broker by now, or it was unregistered: nothing is left to give away.
                     if is_unknown(answer.error_code) {

@@ -139,3 +139,6 @@ impl MetadataApplier {
         Ok(())
     }
 }
+
+/// Kafka's name of the metadata log as a topic; it has one partition.
+pub(crate) const METADATA_TOPIC: &str = "__cluster_metadata";

@@ -1,6 +1,5 @@
 //! What this broker itself asks of the active controller.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::messages::{
@@ -14,8 +13,7 @@ use protocol::{ErrorCode, Request};
 use thiserror::Error;
 use tokio::time::Instant;
 
-use crate::context::Broker;
-use crate::dispatch;
+use super::Cluster;
 use crate::peers::Channel;
 use crate::replication::alter_partition;
 
@@ -71,13 +69,13 @@ controller_request!(CreateTopicsRequest -> CreateTopicsResponse, version 7, Forw
 /// # Errors
 /// [`NoController`].
 pub(crate) async fn call<R: ControllerRequest>(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
     request: &R,
     timeout: Duration,
 ) -> Result<R::Response, NoController> {
     let deadline = Instant::now() + timeout;
     loop {
-        let why = match attempt(broker, request, deadline).await {
+        let why = match attempt(cluster, request, deadline).await {
             Ok(response) if R::error_code(&response) == ErrorCode::NOT_CONTROLLER.0 => {
                 ErrorCode::NOT_CONTROLLER.message().to_owned()
             }
@@ -92,20 +90,21 @@ pub(crate) async fn call<R: ControllerRequest>(
 }
 
 async fn attempt<R: ControllerRequest>(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
     request: &R,
     deadline: Instant,
 ) -> Result<R::Response, String> {
     let left = deadline.saturating_duration_since(Instant::now()).min(ATTEMPT_TIMEOUT);
-    match broker.quorum.leader().node_id {
+    match cluster.quorum.leader().node_id {
         None => Err("the metadata quorum has no leader".to_owned()),
-        Some(node) if node == broker.config.node_id => {
-            let answer = dispatch::answer_here::<R>(broker, R::VERSION, request);
+        Some(node) if node == cluster.node_id => {
+            let answer = cluster.answer_here(R::VERSION, request);
             let answer = tokio::time::timeout(left, answer).await;
             answer.map_err(|_| "no answer in time".to_owned())?.map_err(|e| e.to_string())
         }
         Some(node) => {
-            let answer = broker.controllers.call(node, R::CHANNEL, R::VERSION, request, left).await;
+            let answer =
+                cluster.controllers.call(node, R::CHANNEL, R::VERSION, request, left).await;
             answer.map_err(|e| e.to_string())
         }
     }

@@ -17,7 +17,7 @@ use tokio::task::{JoinError, JoinSet};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use crate::context::Broker;
+use super::Cluster;
 
 /// How often the set of watched brokers is compared with the metadata.
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -40,14 +40,14 @@ struct Ended {
 }
 
 /// Runs until `stop`; watches nobody while another node leads.
-pub(crate) async fn run(broker: Arc<Broker>, stop: CancellationToken) {
-    stop.run_until_cancelled(forever(&broker)).await;
+pub(crate) async fn run(cluster: Arc<Cluster>, stop: CancellationToken) {
+    stop.run_until_cancelled(forever(&cluster)).await;
 }
 
-async fn forever(broker: &Arc<Broker>) {
+async fn forever(cluster: &Cluster) {
     let mut watches: JoinSet<Ended> = JoinSet::new();
     let mut watched: HashMap<Watched, tokio::task::AbortHandle> = HashMap::new();
-    let mut leader = broker.quorum.leader_changes();
+    let mut leader = cluster.quorum.leader_changes();
     loop {
         tokio::select! {
             () = sleep(INTERVAL) => {}
@@ -55,11 +55,11 @@ async fn forever(broker: &Arc<Broker>) {
             Some(ended) = watches.join_next() => {
                 let ended = with_others(ended, &mut watches).await;
                 watched.retain(|of, _| ended.iter().all(|ended| ended.of != *of));
-                fence(broker, dead(ended).await).await;
+                fence(cluster, dead(ended).await).await;
             }
         }
-        let image = broker.image();
-        let leads = broker.quorum.leads();
+        let image = cluster.image();
+        let leads = cluster.quorum.leads();
         watched.retain(|(id, epoch), watch| {
             let there = image.broker(*id).is_some_and(|b| b.epoch == *epoch && !b.fenced);
             if !(there && leads) {
@@ -69,11 +69,11 @@ async fn forever(broker: &Arc<Broker>) {
         });
         for other in image.brokers().filter(|b| leads && !b.fenced) {
             let of = (other.id, other.epoch);
-            if other.id == broker.config.node_id || watched.contains_key(&of) {
+            if other.id == cluster.node_id || watched.contains_key(&of) {
                 continue;
             }
             let (host, port) = (other.host.to_string(), other.port);
-            let reached = broker.peers.has_reached(other.id);
+            let reached = cluster.peers.has_reached(other.id);
             let watch = watches.spawn(async move {
                 let is_suspect = refuses_next(&host, port, reached).await;
                 Ended { of, host, port, is_suspect }
@@ -130,13 +130,13 @@ async fn refuses(host: &str, port: u16) -> bool {
     }
 }
 
-async fn fence(broker: &Broker, registrations: Vec<Watched>) {
+async fn fence(cluster: &Cluster, registrations: Vec<Watched>) {
     if registrations.is_empty() {
         return;
     }
     let command = FenceDeadBrokers { registrations };
     // Another controller has its own watchdog.
-    if let Ok(brokers @ [_, ..]) = broker.controller.submit_for_others(command).await.as_deref() {
+    if let Ok(brokers @ [_, ..]) = cluster.controller.submit_for_others(command).await.as_deref() {
         tracing::warn!(?brokers, "fenced brokers whose processes have ended");
     }
 }

@@ -36,7 +36,7 @@ pub(crate) use effective::{Configs, Entry, Source};
 pub(crate) use group_rules::limit_keys;
 pub use markdown::markdown;
 pub use properties::{PropertiesError, check as check_broker_configs};
-pub(crate) use schema::TableSchema;
+pub(crate) use schema::{TableSchema, super_users};
 pub use schema::{TopicConfigError, check_topic_configs};
 pub(crate) use table::{broker_configs, group_configs, topic_configs};
 

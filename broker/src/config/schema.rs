@@ -4,16 +4,15 @@ use std::sync::Arc;
 use quorum::controller::{ConfigError, ConfigSchema};
 use quorum::image::ConfigMap;
 use quorum::record::ConfigResource;
+use security::Principal;
 
-use super::contradictions;
 use super::def::{ConfigDef, Kind, Update, list_items};
 use super::effective::Configs;
-use super::group_rules;
 use super::nearest::nearest;
 use super::table::{
     broker_config, broker_configs, group_config, group_configs, topic_config, topic_configs,
 };
-use crate::authorization::{STANDARD_AUTHORIZER, super_users};
+use super::{contradictions, group_rules};
 
 /// A topic's config that the controller refuses.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -187,4 +186,14 @@ pub(super) fn check_served(def: &ConfigDef, value: &str) -> Result<(), String> {
         },
         _ => Ok(()),
     }
+}
+
+/// The one value of `authorizer.class.name` that is known.
+const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+
+/// The principals of `super.users`.
+pub(crate) fn super_users(
+    text: &str,
+) -> impl Iterator<Item = Result<Principal, security::principal::PrincipalError>> {
+    text.split(';').map(str::trim).filter(|user| !user.is_empty()).map(str::parse)
 }

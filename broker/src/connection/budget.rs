@@ -9,7 +9,7 @@ use std::task::{Context, Poll, ready};
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::ConnectionMetrics;
+use crate::metrics::connection::ConnectionMetrics;
 
 /// Frames up to this size are those of clients with default settings.
 const ORDINARY_BYTES: usize = 2 * 1024 * 1024;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::CloseReason;
+use crate::session::CloseReason;
 
 /// A request that has begun must grow by so many bytes, or end, within [`STALLED_FRAME`].
 const FRAME_STEP_BYTES: usize = 64 * 1024;

@@ -11,7 +11,7 @@ use bytes::{Buf, Bytes, BytesMut};
 use protocol::frame::LENGTH_BYTES;
 use tokio::io::AsyncRead;
 
-use super::CloseReason;
+use crate::session::CloseReason;
 
 /// Room for a read when the length of the next frame is not known: at least, and at most.
 const MIN_READ_BYTES: usize = 2 * 1024;

@@ -24,6 +24,7 @@
 //! | [`reply`], [`replies`] | what the service says to a frame, and the order of that |
 //! | [`output`], [`encrypted`] | writes segments: by `writev` and `sendfile`, or through TLS |
 //! | [`deadlines`] | when a client has taken too long |
+//! | [`newcomers`] | limits the number of unauthenticated connections |
 //!
 //! Invariants: responses leave in the order of their requests; an idle connection has no buffer; what a client sends or leaves unread takes
 //! bounded memory for a bounded time; a bad frame closes this connection and nothing else.
@@ -33,7 +34,7 @@ mod deadlines;
 mod encrypted;
 mod frames;
 mod input;
-mod metrics;
+pub(crate) mod newcomers;
 mod output;
 mod replies;
 mod reply;
@@ -48,10 +49,11 @@ use std::time::Duration;
 use tokio::time::Sleep;
 use tokio_util::sync::CancellationToken;
 
+use crate::session::CloseReason;
+
 pub(crate) use budget::Budget;
 pub(crate) use frames::Frames;
-pub(crate) use metrics::ConnectionMetrics;
-pub(crate) use reply::{CloseReason, Reply, Service};
+pub(crate) use reply::{Reply, Service, encode};
 pub(crate) use task::Connection;
 
 /// Limits of a connection, from the broker's configuration.

@@ -5,9 +5,9 @@ use std::task::{Context, Poll};
 
 use protocol::Segment;
 
-use super::CloseReason;
 use super::output::Output;
 use super::reply::{Reply, ReplyFuture};
+use crate::session::CloseReason;
 
 /// Replies that a connection may owe before it handles no further request. Kafka's clients keep 5 in flight, librdkafka up to
 /// 1,000; what is above waits in the socket.

@@ -13,10 +13,10 @@ use transport::Stream;
 use super::budget::Sender;
 use super::deadlines::{Deadlines, Waits};
 use super::input::Input;
+use super::newcomers::Newcomer;
 use super::replies::Replies;
-use super::{CloseReason, Limits, Service};
-use crate::listener::Newcomer;
-use crate::session::Session;
+use super::{Limits, Service};
+use crate::session::{CloseReason, Session};
 
 /// So long a connection keeps an empty buffer for its next request.
 const KEEPS_BUFFER: Duration = Duration::from_secs(1);

@@ -14,6 +14,7 @@ use tokio::task::JoinHandle;
 use transport::SecurityProtocol;
 
 use super::*;
+use crate::metrics::connection::ConnectionMetrics;
 use crate::session::{Identity, Session};
 
 mod limits;

@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use protocol::frame::{self, RequestHeader};
-use protocol::{ApiKey, DecodeError, Decoder, Message, Request, Segment};
+use protocol::{ApiKey, DecodeError, Decoder, Request};
 
 use super::table::Api;
-use crate::authorization::{Access, Rule, Verdict};
-use crate::connection::{CloseReason, Reply};
-use crate::context::{Broker, RequestContext};
-use crate::session::Identity;
+use crate::api::rules::{Access, Rule, Verdict};
+use crate::connection::{Reply, encode};
+use crate::context::Broker;
+use crate::session::{CloseReason, Identity, RequestContext};
 
 /// A request whose message has not been decoded yet.
 pub(super) struct Call<'a> {
@@ -111,14 +111,4 @@ impl<'a> Call<'a> {
 
 fn not_served(header: &RequestHeader) -> CloseReason {
     CloseReason::NotServed { api_key: header.api_key, api_version: header.api_version }
-}
-
-/// A response frame.
-pub(crate) fn encode<M: Message>(
-    key: ApiKey,
-    version: i16,
-    correlation_id: i32,
-    response: &M,
-) -> Result<Vec<Segment>, CloseReason> {
-    Ok(frame::encode_response(key, version, correlation_id, response)?)
 }

@@ -4,31 +4,28 @@
 //! * [`call`]: one request on its way to its handler.
 
 mod call;
+mod envelope;
 mod table;
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use protocol::frame;
-use protocol::{Request, Segment};
+use futures_util::future::BoxFuture;
+use protocol::{Segment, frame};
 
-use crate::cluster::forward;
-use crate::connection::{CloseReason, Reply, Service};
+use crate::cluster::{Loopback, forward};
+use crate::connection::{Reply, Service};
 use crate::context::Broker;
-use crate::listener::ConnectionLimits;
+use crate::listener::{ConnectionLimits, Gate};
 use crate::quotas;
-use crate::session::{Identity, Session};
-
-pub(crate) use call::encode;
-pub(crate) use table::Api;
-
+use crate::session::{CloseReason, Identity, Session};
 use call::Call;
 
 impl Service for Broker {
     fn call(self: &Arc<Self>, session: &mut Session, frame: Bytes) -> Reply {
-        quotas::metered(self, session, frame, |session, frame| {
-            if let Some(reply) = crate::login::intercept(self, session, &frame) {
+        quotas::metered(&self.usage, session, frame, |session, frame| {
+            if let Some(reply) = crate::login::intercept(&self.authenticator, session, &frame) {
                 return reply;
             }
             receive(self, session, frame).unwrap_or_else(|reason| {
@@ -38,21 +35,33 @@ impl Service for Broker {
         })
     }
 
+    fn is_node(&self, ip: IpAddr) -> bool {
+        self.cluster.peers.is_node(ip) || self.cluster.controllers.is_node(ip)
+    }
+}
+
+impl Loopback for Broker {
+    fn answer(
+        self: Arc<Self>,
+        identity: &Arc<Identity>,
+        frame: Bytes,
+    ) -> BoxFuture<'_, Result<Vec<Segment>, CloseReason>> {
+        Box::pin(async move { answer_frame_here(&self, identity, frame).await })
+    }
+}
+
+impl Gate for Broker {
     fn connection_limits(&self) -> ConnectionLimits {
         ConnectionLimits::of(&self.configs, &self.image())
     }
 
-    fn is_node(&self, ip: IpAddr) -> bool {
-        self.peers.is_node(ip) || self.controllers.is_node(ip)
-    }
-
     fn connection_refusal(&self, ip: IpAddr) -> Option<std::time::Duration> {
-        quotas::connection_refusal(self, ip)
+        quotas::connection_refusal(&self.usage, ip, || self.is_node(ip))
     }
 
     fn refused(&self) {
-        self.peers.look_up_nodes(self.config.node_id);
-        self.controllers.look_up_nodes(self.config.node_id);
+        self.cluster.peers.look_up_nodes(self.cluster.node_id);
+        self.cluster.controllers.look_up_nodes(self.cluster.node_id);
     }
 }
 
@@ -69,7 +78,7 @@ fn receive(
     if !api.is_served_to(broker, call.identity) {
         return Err(call.not_served());
     }
-    let forwards = api.is_forwarded() && !broker.quorum.leads();
+    let forwards = api.is_forwarded() && !broker.cluster.quorum.leads();
     let waits = !broker.lifecycle.is_serving() && !api.is_among_nodes();
     if forwards && !call.key.versions().contains(&call.header.api_version) {
         return Err(call.not_served());
@@ -78,7 +87,7 @@ fn receive(
     let unconfirmed = if api.is_among_nodes() && !forwards {
         None
     } else {
-        crate::login::unconfirmed(broker, session)
+        crate::login::unconfirmed(&broker.authenticator, session)
     };
     if !waits && !forwards && !is_undecided && unconfirmed.is_none() {
         return api.handle(call);
@@ -92,14 +101,14 @@ fn receive(
             confirmed.await?;
         }
         if forwards {
-            return forward::forward(&broker, &ctx, frame).await;
+            return forward::forward(&broker.cluster, &ctx, frame).await;
         }
         answer_frame_here(&broker, &ctx.identity, frame).await
     })))
 }
 
 /// Answers a frame by this node's handlers, whoever is the active controller.
-pub(crate) async fn answer_frame_here(
+async fn answer_frame_here(
     broker: &Arc<Broker>,
     identity: &Arc<Identity>,
     frame: Bytes,
@@ -118,7 +127,7 @@ pub(crate) async fn answer_frame_here(
 }
 
 /// Answers a request that another broker passed on; gives the response without its length.
-pub(crate) async fn answer_forwarded(
+async fn answer_forwarded(
     broker: &Arc<Broker>,
     identity: &Arc<Identity>,
     frame: Bytes,
@@ -133,19 +142,4 @@ pub(crate) async fn answer_forwarded(
     }
     let framed = frame::join(answer_frame_here(broker, identity, frame).await?)?;
     Ok(framed.slice(frame::LENGTH_BYTES.min(framed.len())..))
-}
-
-/// Answers a request of this broker to itself.
-pub(crate) async fn answer_here<R: Request>(
-    broker: &Arc<Broker>,
-    version: i16,
-    request: &R,
-) -> Result<R::Response, CloseReason> {
-    let framed = frame::encode_request(0, None, version, request)?;
-    let peer = SocketAddr::from((broker.config.listen.ip(), 0));
-    let identity = Arc::new(Identity::this_node(peer));
-    let answer = answer_frame_here(broker, &identity, framed.slice(frame::LENGTH_BYTES..)).await?;
-    let framed = frame::join(answer)?;
-    let body = framed.slice(frame::LENGTH_BYTES.min(framed.len())..);
-    Ok(frame::decode_response::<R>(body, version)?.1)
 }

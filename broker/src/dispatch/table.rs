@@ -6,11 +6,11 @@ use protocol::{ApiKey, frame};
 use security::acl::Operation;
 
 use super::call::Call;
-use crate::api;
-use crate::authorization::rules;
-use crate::connection::{CloseReason, Reply};
+use super::envelope;
+use crate::api::*;
+use crate::connection::Reply;
 use crate::context::Broker;
-use crate::session::Identity;
+use crate::session::{CloseReason, Identity};
 
 /// Brokers offer it to clients.
 const CLIENTS: u8 = 1;
@@ -26,8 +26,8 @@ const BROKERS: u8 = 0;
 
 /// One API that is served.
 #[derive(Debug)]
-pub(crate) struct Api {
-    pub(crate) key: ApiKey,
+pub(super) struct Api {
+    pub(super) key: ApiKey,
     flags: u8,
     needs_rights: bool,
     handler: fn(Call<'_>) -> Result<Reply, CloseReason>,
@@ -40,7 +40,7 @@ impl Api {
     }
 
     /// What ApiVersions lists, on a broker or on a node that is a controller alone.
-    pub(crate) fn offered(by_broker: bool) -> impl Iterator<Item = &'static Api> {
+    pub(super) fn offered(by_broker: bool) -> impl Iterator<Item = &'static Api> {
         TABLE.iter().filter(move |api| api.has(if by_broker { CLIENTS } else { TOOLS }))
     }
 
@@ -81,21 +81,30 @@ impl Api {
 ///
 /// A handler is one of [`api`]: after `async` one that may wait, after `hot` one that returns a [`Reply`]. Only where the rule is
 /// `anybody` may it be a function on the call itself.
+///
+/// A handler with a list of services receives those fields of [`Broker`]; one without receives the broker.
 macro_rules! table {
     (@needs anybody) => { false };
     (@needs $($rule:tt)+) => { true };
-    (@rule anybody) => { |_, _| crate::authorization::Verdict::Serve };
+    (@rule anybody) => { |_, _| rules::Verdict::Serve };
     (@rule cluster $operation:ident) => { |access, request| rules::on_cluster(access, Operation::$operation, request) };
     (@rule $module:ident::$function:ident) => { rules::$module::$function };
     (@handler ($($rule:tt)+) async $module:ident::$function:ident) => {
         |call| {
             call.run(table!(@rule $($rule)+), |broker, ctx, request, version| async move {
-                api::$module::$function(&broker, &ctx, request, version).await
+                $module::$function(&broker, &ctx, request, version).await
+            })
+        }
+    };
+    (@handler ($($rule:tt)+) async $module:ident::$function:ident($($($service:ident).+),*)) => {
+        |call| {
+            call.run(table!(@rule $($rule)+), |_broker, ctx, request, version| async move {
+                $module::$function($(&_broker$(.$service)+,)* &ctx, request, version).await
             })
         }
     };
     (@handler ($($rule:tt)+) hot $module:ident::$function:ident) => {
-        |call| call.run_hot(table!(@rule $($rule)+), api::$module::$function)
+        |call| call.run_hot(table!(@rule $($rule)+), $module::$function)
     };
     (@handler (anybody) $function:path) => { $function };
     ($($key:ident, $flags:expr, ($($rule:tt)+), ($($handler:tt)+);)*) => {
@@ -113,73 +122,73 @@ macro_rules! table {
 const TABLE: &[Api] = table! {
     Produce, CLIENTS, (records::produce), (hot produce::handle);
     Fetch, CLIENTS, (records::fetch), (hot fetch::handle);
-    ListOffsets, CLIENTS, (partitions::list_offsets), (async list_offsets::handle);
+    ListOffsets, CLIENTS, (partitions::list_offsets), (async list_offsets::handle(partitions));
     Metadata, CLIENTS, (metadata::topics), (async metadata::handle);
-    OffsetCommit, CLIENTS, (offsets::commit), (async offset_commit::handle);
-    OffsetFetch, CLIENTS, (offset_fetch::fetch), (async offset_fetch::handle);
-    FindCoordinator, CLIENTS, (offsets::find_coordinator), (async find_coordinator::handle);
-    JoinGroup, CLIENTS, (groups::join), (async join_group::handle);
-    Heartbeat, CLIENTS, (groups::heartbeat), (async heartbeat::handle);
-    LeaveGroup, CLIENTS, (groups::leave), (async leave_group::handle);
-    SyncGroup, CLIENTS, (groups::sync), (async sync_group::handle);
+    OffsetCommit, CLIENTS, (offsets::commit), (async offset_commit::handle(groups, image, configs));
+    OffsetFetch, CLIENTS, (offset_fetch::fetch), (async offset_fetch::handle(groups, image));
+    FindCoordinator, CLIENTS, (offsets::find_coordinator), (async find_coordinator::handle(cluster, listeners));
+    JoinGroup, CLIENTS, (groups::join), (async join_group::handle(groups));
+    Heartbeat, CLIENTS, (groups::heartbeat), (async heartbeat::handle(groups));
+    LeaveGroup, CLIENTS, (groups::leave), (async leave_group::handle(groups));
+    SyncGroup, CLIENTS, (groups::sync), (async sync_group::handle(groups));
     ConsumerGroupHeartbeat, CLIENTS, (groups::consumer_heartbeat), (async consumer_group_heartbeat::handle);
-    ConsumerGroupDescribe, CLIENTS, (group_listings::describe_consumers), (async consumer_group_describe::handle);
+    ConsumerGroupDescribe, CLIENTS, (group_listings::describe_consumers), (async consumer_group_describe::handle(groups));
     StreamsGroupHeartbeat, CLIENTS, (groups::streams_heartbeat), (async streams_group_heartbeat::handle);
-    StreamsGroupDescribe, CLIENTS, (group_listings::describe_streams), (async streams_group_describe::handle);
-    DescribeGroups, CLIENTS, (group_listings::describe), (async describe_groups::handle);
-    ListGroups, CLIENTS, (group_listings::list), (async list_groups::handle);
+    StreamsGroupDescribe, CLIENTS, (group_listings::describe_streams), (async streams_group_describe::handle(groups));
+    DescribeGroups, CLIENTS, (group_listings::describe), (async describe_groups::handle(groups));
+    ListGroups, CLIENTS, (group_listings::list), (async list_groups::handle(groups));
     ApiVersions, CLIENTS | TOOLS | NODES, (anybody), (api_versions);
     CreateTopics, CLIENTS | TOOLS | NODES | CONTROLLER, (topics::create), (async mutations::create_topics);
     DeleteTopics, CLIENTS | TOOLS | CONTROLLER, (topics::delete), (async mutations::delete_topics);
     DeleteRecords, CLIENTS, (partitions::delete_records), (async delete_records::handle);
-    InitProducerId, CLIENTS, (transactions::init_producer_id), (async init_producer_id::handle);
-    AddPartitionsToTxn, CLIENTS, (transactions::add_partitions), (async add_partitions_to_txn::handle);
-    AddOffsetsToTxn, CLIENTS, (transactions::add_offsets), (async add_offsets_to_txn::handle);
-    EndTxn, CLIENTS, (transactions::end), (async end_txn::handle);
+    InitProducerId, CLIENTS, (transactions::init_producer_id), (async init_producer_id::handle(cluster, transactions, producer_ids));
+    AddPartitionsToTxn, CLIENTS, (transactions::add_partitions), (async add_partitions_to_txn::handle(transactions, image));
+    AddOffsetsToTxn, CLIENTS, (transactions::add_offsets), (async add_offsets_to_txn::handle(cluster, transactions));
+    EndTxn, CLIENTS, (transactions::end), (async end_txn::handle(transactions));
     TxnOffsetCommit, CLIENTS, (offsets::commit_in_transaction), (async txn_offset_commit::handle);
-    OffsetForLeaderEpoch, CLIENTS, (partitions::offset_for_leader_epoch), (async offset_for_leader_epoch::handle);
-    DescribeConfigs, CLIENTS | TOOLS, (configs::describe), (async describe_configs::handle);
-    AlterConfigs, CLIENTS | TOOLS | CONTROLLER, (configs::alter), (async alter_configs::handle);
+    OffsetForLeaderEpoch, CLIENTS, (partitions::offset_for_leader_epoch), (async offset_for_leader_epoch::handle(partitions));
+    DescribeConfigs, CLIENTS | TOOLS, (configs::describe), (async describe_configs::handle(cluster));
+    AlterConfigs, CLIENTS | TOOLS | CONTROLLER, (configs::alter), (async alter_configs::handle(cluster.controller));
     CreatePartitions, CLIENTS | TOOLS | CONTROLLER, (topics::create_partitions), (async mutations::create_partitions);
-    DeleteGroups, CLIENTS, (group_listings::delete), (async delete_groups::handle);
-    IncrementalAlterConfigs, CLIENTS | TOOLS | CONTROLLER, (configs::alter_some), (async incremental_alter_configs::handle);
-    OffsetDelete, CLIENTS, (offsets::delete), (async offset_delete::handle);
-    DescribeClientQuotas, CLIENTS, (cluster DescribeConfigs), (async client_quotas::describe);
-    AlterClientQuotas, CLIENTS | TOOLS | CONTROLLER, (cluster AlterConfigs), (async client_quotas::alter);
+    DeleteGroups, CLIENTS, (group_listings::delete), (async delete_groups::handle(groups));
+    IncrementalAlterConfigs, CLIENTS | TOOLS | CONTROLLER, (configs::alter_some), (async incremental_alter_configs::handle(cluster.controller));
+    OffsetDelete, CLIENTS, (offsets::delete), (async offset_delete::handle(groups, image));
+    DescribeClientQuotas, CLIENTS, (cluster DescribeConfigs), (async client_quotas::describe(image));
+    AlterClientQuotas, CLIENTS | TOOLS | CONTROLLER, (cluster AlterConfigs), (async client_quotas::alter(cluster.controller));
     DescribeCluster, CLIENTS | TOOLS, (metadata::cluster), (async describe_cluster::handle);
-    ListConfigResources, CLIENTS, (cluster DescribeConfigs), (async list_config_resources::handle);
-    ElectLeaders, CLIENTS | TOOLS | CONTROLLER, (replicas::elect_leaders), (async elect_leaders::handle);
-    AlterPartitionReassignments, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async alter_partition_reassignments::handle);
-    ListPartitionReassignments, CLIENTS | TOOLS, (cluster Describe), (async list_partition_reassignments::handle);
-    UnregisterBroker, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async unregister_broker::handle);
-    UpdateFeatures, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async update_features::handle);
-    DescribeQuorum, CLIENTS | TOOLS | CONTROLLER, (cluster Describe), (async describe_quorum::handle);
-    AddRaftVoter, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async raft_voters::add);
-    RemoveRaftVoter, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async raft_voters::remove);
-    DescribeTopicPartitions, CLIENTS, (metadata::topic_partitions), (async describe_topic_partitions::handle);
-    AlterReplicaLogDirs, CLIENTS, (cluster Alter), (async alter_replica_log_dirs::handle);
-    DescribeLogDirs, CLIENTS, (cluster Describe), (async describe_log_dirs::handle);
-    DescribeProducers, CLIENTS, (partitions::describe_producers), (async describe_producers::handle);
+    ListConfigResources, CLIENTS, (cluster DescribeConfigs), (async list_config_resources::handle(image));
+    ElectLeaders, CLIENTS | TOOLS | CONTROLLER, (replicas::elect_leaders), (async elect_leaders::handle(cluster.controller));
+    AlterPartitionReassignments, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async alter_partition_reassignments::handle(cluster.controller));
+    ListPartitionReassignments, CLIENTS | TOOLS, (cluster Describe), (async list_partition_reassignments::handle(image));
+    UnregisterBroker, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async unregister_broker::handle(cluster.controller));
+    UpdateFeatures, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async update_features::handle(cluster, transactions));
+    DescribeQuorum, CLIENTS | TOOLS | CONTROLLER, (cluster Describe), (async describe_quorum::handle(cluster, listeners));
+    AddRaftVoter, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async raft_voters::add(cluster));
+    RemoveRaftVoter, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async raft_voters::remove(cluster));
+    DescribeTopicPartitions, CLIENTS, (metadata::topic_partitions), (async describe_topic_partitions::handle(image, configs));
+    AlterReplicaLogDirs, CLIENTS, (cluster Alter), (async alter_replica_log_dirs::handle(partitions));
+    DescribeLogDirs, CLIENTS, (cluster Describe), (async describe_log_dirs::handle(partitions));
+    DescribeProducers, CLIENTS, (partitions::describe_producers), (async describe_producers::handle(partitions));
     WriteTxnMarkers, CLIENTS, (transactions::write_markers), (async write_txn_markers::handle);
-    DescribeTransactions, CLIENTS, (transactions::describe), (async describe_transactions::handle);
-    ListTransactions, CLIENTS, (transactions::list), (async list_transactions::handle);
-    DescribeAcls, CLIENTS | TOOLS, (cluster Describe), (async describe_acls::handle);
+    DescribeTransactions, CLIENTS, (transactions::describe), (async describe_transactions::handle(transactions));
+    ListTransactions, CLIENTS, (transactions::list), (async list_transactions::handle(transactions));
+    DescribeAcls, CLIENTS | TOOLS, (cluster Describe), (async describe_acls::handle(image, authorization));
     CreateAcls, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async create_acls::handle);
     DeleteAcls, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async delete_acls::handle);
-    SaslHandshake, CLIENTS | TOOLS | NODES, (anybody), (async sasl::handshake);
-    SaslAuthenticate, CLIENTS | TOOLS | NODES, (anybody), (async sasl::authenticate);
-    DescribeUserScramCredentials, CLIENTS, (cluster Describe), (async user_scram_credentials::describe);
-    AlterUserScramCredentials, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async user_scram_credentials::alter);
-    CreateDelegationToken, CLIENTS | TOOLS | CONTROLLER, (tokens::create), (async create_delegation_token::handle);
-    RenewDelegationToken, CLIENTS | TOOLS | CONTROLLER, (anybody), (async delegation_tokens::renew);
-    ExpireDelegationToken, CLIENTS | TOOLS | CONTROLLER, (anybody), (async delegation_tokens::expire);
-    DescribeDelegationToken, CLIENTS | TOOLS, (tokens::describe), (async describe_delegation_token::handle);
-    PartitionTraffic, BROKERS, (cluster ClusterAction), (async partition_traffic::handle);
-    QuorumMessage, NODES, (cluster ClusterAction), (async quorum_message::handle);
-    BrokerRegistration, NODES, (cluster ClusterAction), (async broker_registration::handle);
-    BrokerHeartbeat, NODES, (cluster ClusterAction), (async broker_heartbeat::handle);
-    AlterPartition, NODES, (cluster ClusterAction), (async alter_partition::handle);
-    AllocateProducerIds, NODES, (cluster ClusterAction), (async allocate_producer_ids::handle);
+    SaslHandshake, CLIENTS | TOOLS | NODES, (anybody), (async sasl::handshake());
+    SaslAuthenticate, CLIENTS | TOOLS | NODES, (anybody), (async sasl::authenticate());
+    DescribeUserScramCredentials, CLIENTS, (cluster Describe), (async user_scram_credentials::describe(image));
+    AlterUserScramCredentials, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async user_scram_credentials::alter(cluster.controller));
+    CreateDelegationToken, CLIENTS | TOOLS | CONTROLLER, (tokens::create), (async create_delegation_token::handle(cluster, authenticator));
+    RenewDelegationToken, CLIENTS | TOOLS | CONTROLLER, (anybody), (async delegation_tokens::renew(cluster, authenticator));
+    ExpireDelegationToken, CLIENTS | TOOLS | CONTROLLER, (anybody), (async delegation_tokens::expire(cluster, authenticator));
+    DescribeDelegationToken, CLIENTS | TOOLS, (tokens::describe), (async describe_delegation_token::handle(image, authenticator));
+    PartitionTraffic, BROKERS, (cluster ClusterAction), (async partition_traffic::handle(cluster, partitions));
+    QuorumMessage, NODES, (cluster ClusterAction), (async quorum_message::handle(cluster, listeners));
+    BrokerRegistration, NODES, (cluster ClusterAction), (async broker_registration::handle(cluster));
+    BrokerHeartbeat, NODES, (cluster ClusterAction), (async broker_heartbeat::handle(cluster));
+    AlterPartition, NODES, (cluster ClusterAction), (async alter_partition::handle(cluster.controller));
+    AllocateProducerIds, NODES, (cluster ClusterAction), (async allocate_producer_ids::handle(cluster.controller, image));
     Envelope, NODES, (cluster ClusterAction), (async envelope::handle);
 };
 
@@ -190,7 +199,9 @@ fn api_versions(mut call: Call<'_>) -> Result<Reply, CloseReason> {
         Err(CloseReason::NotServed { .. }) => None,
         Err(reason) => return Err(reason),
     };
-    let (version, response) = api::api_versions::handle(call.broker, &call.context(), request);
+    let offered = Api::offered(call.broker.is_broker_to(call.identity)).map(|api| api.key);
+    let (version, response) =
+        api_versions::handle(&call.broker.image(), offered, &call.context(), request);
     Ok(Reply::Now(frame::encode_response(
         call.key,
         version,

@@ -9,12 +9,13 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use super::Gate;
 use super::addresses::Addresses;
 use super::limits::{Admission, Caller, ConnectionLimits};
-use super::newcomers::Newcomers;
 use super::serving::Serving;
 use super::slots::{Open, Slot};
 use crate::connection::Service;
+use crate::connection::newcomers::Newcomers;
 
 /// How often it is looked whether a further connection may be accepted, as long as none ends: limits change.
 const ROOM_INTERVAL: Duration = Duration::from_millis(50);
@@ -36,7 +37,7 @@ pub(super) struct Port<S> {
     pub(super) addresses: Addresses,
 }
 
-impl<S: Service> Port<S> {
+impl<S: Service + Gate> Port<S> {
     /// Accepts until it is dropped; connections run in `tasks`, until `shutdown`.
     pub(super) async fn run(mut self, tasks: &TaskTracker, shutdown: &CancellationToken) {
         let protocol = self.serving.protocol;

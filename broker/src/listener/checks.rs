@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use super::layout::Layout;
 use super::syntax::Entry;
-use crate::cluster::Roles;
+use crate::roles::Roles;
 
 /// The first rule that the listeners break.
 pub(super) fn check(layout: &Layout, roles: Roles) -> Result<(), String> {

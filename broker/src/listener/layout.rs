@@ -6,7 +6,7 @@ use transport::SecurityProtocol;
 
 use super::checks;
 use super::syntax::{self, Entry};
-use crate::cluster::Roles;
+use crate::roles::Roles;
 
 /// The first release ignored the keys of listeners. Properties with none but plain listeners still mean that, unless this is true.
 pub(crate) const PLAINTEXT_LISTENERS: &str = "plaintext.listeners.enable";

@@ -162,6 +162,18 @@ fn cost_us(limits: &ConnectionLimits) -> u64 {
     BURST_US / limits.per_second.max(1)
 }
 
+/// Admission policy for new connections.
+pub(crate) trait Gate {
+    /// How many connections there may be as of now.
+    fn connection_limits(&self) -> ConnectionLimits;
+
+    /// Counts a new connection. If its address is above its quota, gives the time after which it is closed unserved.
+    fn connection_refusal(&self, ip: IpAddr) -> Option<std::time::Duration>;
+
+    /// A connection was refused. It may be of a node whose address is not known yet.
+    fn refused(&self);
+}
+
 #[cfg(test)]
 mod tests {
     use std::net::Ipv4Addr;

@@ -12,18 +12,26 @@ use super::listeners::{Listener, Listeners, properties_of};
 use super::socket;
 use super::syntax::Entry;
 use crate::broker_config::BrokerConfig;
-use crate::cluster::Roles;
-use crate::cluster::voters::StaticVoters;
 use crate::config::PropertiesError;
 use crate::peers::LinkSecurity;
-use crate::start::StartError;
+use crate::roles::Roles;
+use crate::voters::StaticVoters;
+
+/// Failure to open the listeners.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum OpenError {
+    #[error(transparent)]
+    Properties(#[from] PropertiesError),
+    #[error(transparent)]
+    Listen(#[from] socket::ListenError),
+}
 
 /// The listeners, and their sockets in the order of [`Listeners::iter`].
 pub(crate) async fn open(
     config: &BrokerConfig,
     roles: Roles,
     voters: &StaticVoters,
-) -> Result<(Listeners, Vec<TcpListener>), StartError> {
+) -> Result<(Listeners, Vec<TcpListener>), OpenError> {
     let layout = Layout::of(&config.properties, roles).map_err(fault)?.unwrap_or_else(|| {
         warn_of_unused(&config.properties);
         Layout::default()
@@ -101,7 +109,7 @@ impl Opener<'_> {
         name: &str,
         addr: SocketAddr,
         advertised: Option<(String, u16)>,
-    ) -> Result<(Listener, TcpListener), StartError> {
+    ) -> Result<(Listener, TcpListener), OpenError> {
         let properties = &self.config.properties;
         let backlog = properties.get("socket.listen.backlog.size");
         let backlog = backlog.and_then(|size| size.trim().parse().ok());

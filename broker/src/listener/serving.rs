@@ -11,10 +11,11 @@ use tokio_util::sync::CancellationToken;
 use transport::tls::{Acceptor, HandshakeError};
 use transport::{SecurityProtocol, Stream};
 
-use super::Newcomer;
-use crate::connection::{CloseReason, Connection, Limits, Service};
+use super::Gate;
+use crate::connection::newcomers::Newcomer;
+use crate::connection::{Connection, Limits, Service};
 use crate::metrics::Metrics;
-use crate::session::{Identity, Proof, Session};
+use crate::session::{CloseReason, Identity, Proof, Session};
 
 /// What the connections of one listener share.
 pub(super) struct Serving<S> {
@@ -27,7 +28,7 @@ pub(super) struct Serving<S> {
     pub(super) metrics: Arc<Metrics>,
 }
 
-impl<S: Service> Serving<S> {
+impl<S: Service + Gate> Serving<S> {
     /// Serves a connection after `wait`, until it ends or `close` is cancelled.
     pub(super) async fn serve(
         &self,

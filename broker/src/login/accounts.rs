@@ -6,30 +6,22 @@ use security::sasl::oauth::TokenError;
 use security::sasl::scram::{Credential, Hash, PREVIOUS};
 use security::sasl::{Accounts, Proved, Refusal, ScramAccount, Step};
 
+use super::Authenticator;
 use super::settings::ListenerLogin;
-use crate::context::Broker;
+use crate::session::login::Unconfirmed;
 
 pub(super) struct Known<'a> {
-    broker: &'a Broker,
+    auth: &'a Authenticator,
     listener: &'a ListenerLogin,
     /// Whether the metadata is at least as new as this node's start.
     is_current: bool,
     unconfirmed: Cell<Option<Unconfirmed>>,
 }
 
-/// The passwords that a SCRAM name was given by metadata that may be old.
-#[derive(Debug)]
-pub(super) struct Unconfirmed {
-    hash: Hash,
-    name: String,
-    is_token: bool,
-    credentials: Vec<Credential>,
-}
-
 impl<'a> Known<'a> {
-    pub(super) fn new(broker: &'a Broker, listener: &'a ListenerLogin) -> Self {
-        let is_current = super::is_current(broker);
-        Self { broker, listener, is_current, unconfirmed: Cell::new(None) }
+    pub(super) fn new(auth: &'a Authenticator, listener: &'a ListenerLogin) -> Self {
+        let is_current = super::is_current(auth);
+        Self { auth, listener, is_current, unconfirmed: Cell::new(None) }
     }
 
     /// What was looked up here and may be out of date.
@@ -47,12 +39,12 @@ impl<'a> Known<'a> {
         if name.ends_with(PREVIOUS) {
             return None;
         }
-        let image = self.broker.image();
-        let written = self.broker.logins.written.get();
+        let image = self.auth.cluster.image();
+        let written = self.auth.logins.written.get();
         let newer = written.filter(|(_, end)| !self.is_current && image.offset() < *end);
         let stored = newer.map_or(&**image.credentials(), |(credentials, _)| credentials);
         let initial = || {
-            let initial = self.broker.logins.initial_credentials(&self.broker.cluster_id);
+            let initial = self.auth.logins.initial_credentials(&self.auth.cluster.id);
             let found = initial.iter().find(|(user, of, _)| user == name && *of == hash);
             found.filter(|_| !stored.has_initial_users()).map(|(_, _, credential)| credential)
         };
@@ -76,9 +68,11 @@ impl<'a> Known<'a> {
     }
 
     fn token(&self, hash: Hash, id: &str) -> Option<ScramAccount> {
-        let (key, image) = (self.broker.logins.token_key.as_ref()?, self.broker.image());
-        let token =
-            image.tokens().get(id).filter(|of| !of.has_expired(self.broker.clock.now_ms()))?;
+        let (key, image) = (self.auth.logins.token_key.as_ref()?, self.auth.cluster.image());
+        let token = image
+            .tokens()
+            .get(id)
+            .filter(|of| !of.has_expired(self.auth.cluster.clock.now_ms()))?;
         let credential = self.decoy(hash, id).with_password(hash, &key.password(id));
         let (principal, expires_ms) = (token.owner.clone(), Some(token.expires_ms));
         let proved = Proved { principal, is_delegated: true, expires_ms };
@@ -87,7 +81,7 @@ impl<'a> Known<'a> {
 
     /// All nodes know the cluster's id, and nobody learns it without a login.
     fn decoy(&self, hash: Hash, name: &str) -> Credential {
-        Credential::decoy(hash, self.broker.cluster_id.as_bytes(), name)
+        Credential::decoy(hash, self.auth.cluster.id.as_bytes(), name)
     }
 }
 
@@ -112,12 +106,12 @@ impl Accounts for Known<'_> {
 
     fn bearer(&self, token: &str) -> Result<Proved, TokenError> {
         let validator = self.listener.oauth.as_ref().ok_or(TokenError::Algorithm)?;
-        validator.check(token, self.broker.clock.now_ms())
+        validator.check(token, self.auth.cluster.clock.now_ms())
     }
 
     fn ticket(&self, token: &[u8]) -> Result<Step, Refusal> {
         let acceptor = self.listener.kerberos.as_ref();
         let acceptor = acceptor.ok_or_else(|| Refusal::new("", "the listener has no keytab"))?;
-        acceptor.accept(token, self.broker.clock.now_ms())
+        acceptor.accept(token, self.auth.cluster.clock.now_ms())
     }
 }

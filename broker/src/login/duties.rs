@@ -8,34 +8,33 @@ use quorum::controller::{AddInitialUsers, RemoveExpiredTokens};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use crate::context::Broker;
+use super::Authenticator;
 
 const RETRY: Duration = Duration::from_millis(100);
 
 /// Runs until `stop`.
-pub(crate) async fn run(broker: Arc<Broker>, stop: CancellationToken) {
-    let listeners = broker.logins.listeners.values();
+pub(crate) async fn run(auth: Arc<Authenticator>, stop: CancellationToken) {
+    let listeners = auth.logins.listeners.values();
     let sources = listeners.filter_map(|listener| listener.oauth.as_ref()?.key_source());
     let mut refreshes = Vec::new();
     for source in sources {
         refreshes.push(source.run());
     }
-    let all = async {
-        tokio::join!(join_all(refreshes), add_initial_users(&broker), remove_tokens(&broker))
-    };
+    let all =
+        async { tokio::join!(join_all(refreshes), add_initial_users(&auth), remove_tokens(&auth)) };
     stop.run_until_cancelled(all).await;
 }
 
-async fn add_initial_users(broker: &Broker) {
-    let users = broker.logins.initial_credentials(&broker.cluster_id);
-    while !users.is_empty() && !broker.image().credentials().has_initial_users() {
-        if broker.quorum.leads() {
+async fn add_initial_users(auth: &Authenticator) {
+    let users = auth.logins.initial_credentials(&auth.cluster.id);
+    while !users.is_empty() && !auth.cluster.image().credentials().has_initial_users() {
+        if auth.cluster.quorum.leads() {
             // The leadership may have ended meanwhile; its successor does this as well.
-            broker.controller.submit_for_others(AddInitialUsers(users.to_vec())).await.ok();
+            auth.cluster.controller.submit_for_others(AddInitialUsers(users.to_vec())).await.ok();
         }
         sleep(RETRY).await;
     }
-    let image = broker.image();
+    let image = auth.cluster.image();
     for (user, ..) in users.iter().filter(|of| image.credentials().get(&of.0, of.1).is_none()) {
         tracing::warn!(
             ?user,
@@ -44,14 +43,14 @@ async fn add_initial_users(broker: &Broker) {
     }
 }
 
-async fn remove_tokens(broker: &Broker) {
-    let interval = broker.configs.static_long("delegation.token.expiry.check.interval.ms");
+async fn remove_tokens(auth: &Authenticator) {
+    let interval = auth.cluster.configs.static_long("delegation.token.expiry.check.interval.ms");
     let interval = Duration::from_millis(interval.unsigned_abs()).max(RETRY);
     loop {
         sleep(interval).await;
-        let command = RemoveExpiredTokens { now_ms: broker.clock.now_ms() };
-        while broker.quorum.leads()
-            && let Ok(tokens @ 1..) = broker.controller.submit_for_others(command).await
+        let command = RemoveExpiredTokens { now_ms: auth.cluster.clock.now_ms() };
+        while auth.cluster.quorum.leads()
+            && let Ok(tokens @ 1..) = auth.cluster.controller.submit_for_others(command).await
         {
             tracing::info!(tokens, "removed delegation tokens that had expired");
         }

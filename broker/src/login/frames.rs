@@ -12,17 +12,16 @@ use ring::rand::{SystemRandom, generate};
 use security::sasl::Refusal;
 
 use super::accounts::Known;
-use super::machine::{Framing, Route};
 use super::turn::{FAILED, NOT_YET, Turn};
 use super::wire::{Head, read};
-use super::{audit, is_current};
-use crate::connection::{CloseReason, Reply};
-use crate::context::Broker;
-use crate::session::Session;
+use super::{Authenticator, audit, is_current};
+use crate::connection::Reply;
+use crate::session::login::{Framing, Route};
+use crate::session::{CloseReason, Session};
 
 /// Answers a frame that belongs to a login, or that must not be served. `None`: the frame is to be dispatched.
 pub(crate) fn intercept(
-    broker: &Arc<Broker>,
+    auth: &Arc<Authenticator>,
     session: &mut Session,
     frame: &Bytes,
 ) -> Option<Reply> {
@@ -31,7 +30,7 @@ pub(crate) fn intercept(
     let api = number(0).and_then(|key| ApiKey::try_from(key).ok());
     let (route, is_unconfirmed) = {
         let mut login = login.lock();
-        let route = login.route(api, number(2).unwrap_or(-1), broker.clock.monotonic_ms());
+        let route = login.route(api, number(2).unwrap_or(-1), auth.cluster.clock.monotonic_ms());
         (route, login.unconfirmed.is_some())
     };
     if route == Route::Dispatch && !is_unconfirmed {
@@ -39,7 +38,7 @@ pub(crate) fn intercept(
         return None;
     }
     let (login, identity) = (Arc::clone(login), Arc::clone(session.identity()));
-    let turn = Turn { broker: Arc::clone(broker), login, identity };
+    let turn = Turn { auth: Arc::clone(auth), login, identity };
     let reply = match route {
         Route::Dispatch => match confirm(&turn) {
             Ok(()) => {
@@ -64,23 +63,23 @@ pub(crate) fn intercept(
 
 /// If the login rests on metadata that may be old: waits until this node has caught up, and checks it again.
 pub(crate) fn unconfirmed(
-    broker: &Arc<Broker>,
+    auth: &Arc<Authenticator>,
     session: &Session,
 ) -> Option<BoxFuture<'static, Result<(), CloseReason>>> {
     let login = Arc::clone(session.login().filter(|login| login.lock().unconfirmed.is_some())?);
-    let turn = Turn { broker: Arc::clone(broker), login, identity: Arc::clone(session.identity()) };
+    let turn = Turn { auth: Arc::clone(auth), login, identity: Arc::clone(session.identity()) };
     Some(Box::pin(async move {
-        let has_caught_up = turn.broker.authorization.wait_to_catch_up().await;
+        let has_caught_up = turn.auth.authorization.wait_to_catch_up().await;
         if has_caught_up { confirm(&turn) } else { Err(CloseReason::Login(NOT_YET)) }
     }))
 }
 
 /// A login by metadata that may have been old is checked once more when this node has caught up.
 fn confirm(turn: &Turn) -> Result<(), CloseReason> {
-    if !is_current(&turn.broker) {
+    if !is_current(&turn.auth) {
         return Ok(());
     }
-    let known = Known::new(&turn.broker, turn.listener()?);
+    let known = Known::new(&turn.auth, turn.listener()?);
     match turn.login.lock().unconfirmed.take() {
         Some(earlier) if !known.confirms(&earlier) => {
             Err(CloseReason::Login("the user's credential has changed"))
@@ -105,7 +104,7 @@ fn handshake(turn: &Turn, session: &mut Session, frame: &Bytes) -> Result<Reply,
     let nonce = format!("{:032x}", u128::from_be_bytes(random.expose()));
     let framing = if head.version == 0 { Framing::Raw } else { Framing::Requests };
     if let Err(refusal) = turn.login.lock().begin(mechanism, framing, nonce) {
-        audit::failed(&turn.broker, &turn.identity, Some(mechanism), &refusal);
+        audit::failed(&turn.auth, &turn.identity, Some(mechanism), &refusal);
     }
     head.answer(ApiKey::SaslHandshake, &response).map(Reply::Now)
 }

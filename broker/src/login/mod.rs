@@ -2,7 +2,6 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | [`machine`] | where one connection is in its login, and which request may come next |
 //! | [`frames`], [`turn`], [`wire`] | from frames to that machine, and back |
 //! | [`accounts`] | the users, tokens and keys that this node knows |
 //! | [`password`] | a password that comes over HTTP |
@@ -20,7 +19,6 @@ mod frames;
 pub(crate) mod jaas_file;
 mod key_place;
 mod key_source;
-mod machine;
 mod oauth;
 mod password;
 mod settings;
@@ -28,22 +26,22 @@ mod turn;
 mod wire;
 
 use std::collections::BTreeMap;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use protocol::Str;
 use quorum::image::CredentialsImage;
 use security::sasl::scram::{Credential, Hash, InitialUser};
 use security::token::TokenKey;
 
-pub(crate) use frames::{intercept, unconfirmed};
-pub(crate) use machine::Login;
-pub(crate) use password::is_password_of;
+use crate::authorization::{Authorization, Denials};
+use crate::cluster::{Cluster, Lifecycle};
+use crate::config::{Configs, PropertiesError};
+use crate::listener::Listeners;
+use crate::metrics::Metrics;
 use settings::{ListenerLogin, Settings};
 
-use crate::authorization::Denials;
-use crate::config::{Configs, PropertiesError};
-use crate::context::Broker;
-use crate::listener::Listeners;
+pub(crate) use frames::{intercept, unconfirmed};
+pub(crate) use password::is_password_of;
 
 /// The config that `--add-scram` sets.
 const INITIAL_USERS: &str = "sasl.scram.initial.users";
@@ -62,6 +60,16 @@ pub(crate) struct Logins {
     failures: Denials,
     /// Without it there are no delegation tokens.
     pub(crate) token_key: Option<TokenKey>,
+}
+
+/// The SASL settings, with the services that verify and record a login.
+#[derive(Debug)]
+pub(crate) struct Authenticator {
+    pub(crate) logins: Logins,
+    pub(crate) cluster: Arc<Cluster>,
+    pub(crate) authorization: Arc<Authorization>,
+    pub(crate) lifecycle: Arc<Lifecycle>,
+    pub(crate) metrics: Arc<Metrics>,
 }
 
 impl Logins {
@@ -110,6 +118,6 @@ impl Logins {
 }
 
 /// Whether the image has all that was committed before this node started. A broker that serves has its own registration.
-fn is_current(broker: &Broker) -> bool {
-    broker.authorization.is_caught_up() || (broker.roles.broker && broker.lifecycle.is_serving())
+fn is_current(auth: &Authenticator) -> bool {
+    auth.authorization.is_caught_up() || (auth.cluster.roles.broker && auth.lifecycle.is_serving())
 }

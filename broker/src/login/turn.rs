@@ -10,32 +10,31 @@ use security::sasl::{Mechanism, Refusal, ServerExchange};
 use tokio::time::sleep;
 
 use super::accounts::Known;
-use super::machine::{Login, Times};
 use super::settings::ListenerLogin;
 use super::wire::{Encoded, Head, accepted, refused};
-use super::{audit, is_current};
-use crate::connection::{CloseReason, Reply};
-use crate::context::Broker;
-use crate::session::{Identity, Session};
+use super::{Authenticator, audit, is_current};
+use crate::connection::Reply;
+use crate::session::login::{Login, Times};
+use crate::session::{CloseReason, Identity, Session};
 
 pub(super) const FAILED: &str = "the login has failed";
 /// A client whose connection ends without an answer tries again; one that is refused gives up.
 pub(super) const NOT_YET: &str = "the login cannot be checked yet";
 
 pub(super) struct Turn {
-    pub(super) broker: Arc<Broker>,
+    pub(super) auth: Arc<Authenticator>,
     pub(super) login: Arc<Mutex<Login>>,
     pub(super) identity: Arc<Identity>,
 }
 
 impl Turn {
     pub(super) fn listener(&self) -> Result<&ListenerLogin, CloseReason> {
-        let found = self.broker.logins.listeners.get(&self.identity.listener);
+        let found = self.auth.logins.listeners.get(&self.identity.listener);
         found.ok_or(CloseReason::Login("the listener has no mechanisms"))
     }
 
     pub(super) fn audit(&self, refusal: &Refusal) {
-        audit::failed(&self.broker, &self.identity, self.login.lock().mechanism(), refusal);
+        audit::failed(&self.auth, &self.identity, self.login.lock().mechanism(), refusal);
     }
 
     /// Answers after `connection.failed.authentication.delay.ms`, and ends the connection.
@@ -84,10 +83,10 @@ impl Turn {
             Mechanism::OauthBearer => {
                 listener.oauth.as_ref()?.key_source()?.ask_for(message).map(FutureExt::boxed)
             }
-            _ if listener.is_for_nodes || is_current(&self.broker) => None,
+            _ if listener.is_for_nodes || is_current(&self.auth) => None,
             _ => {
-                let broker = Arc::clone(&self.broker);
-                Some(Box::pin(async move { broker.authorization.wait_to_catch_up().await }))
+                let auth = Arc::clone(&self.auth);
+                Some(Box::pin(async move { auth.authorization.wait_to_catch_up().await }))
             }
         }
     }
@@ -99,11 +98,11 @@ impl Turn {
         head: Option<Head>,
         message: &[u8],
     ) -> Result<Encoded, Encoded> {
-        let (broker, mut login) = (&*self.broker, self.login.lock());
-        let (known, mechanism) = (Known::new(broker, listener), login.mechanism());
+        let (auth, mut login) = (&*self.auth, self.login.lock());
+        let (known, mechanism) = (Known::new(auth, listener), login.mechanism());
         let times = Times {
-            now_ms: broker.clock.now_ms(),
-            monotonic_ms: broker.clock.monotonic_ms(),
+            now_ms: auth.cluster.clock.now_ms(),
+            monotonic_ms: auth.cluster.clock.monotonic_ms(),
             max_session_ms: mechanism.and_then(|of| listener.mechanisms.get(&of)?.max_session_ms),
         };
         let is_logged = login.exchange().is_some_and(|exchange| exchange.refusal().is_some());
@@ -113,9 +112,9 @@ impl Turn {
         }
         let refusal = outcome.as_ref().err().or_else(|| login.exchange()?.refusal());
         if let Some(refusal) = refusal.filter(|_| !is_logged) {
-            audit::failed(broker, &self.identity, mechanism, refusal);
+            audit::failed(auth, &self.identity, mechanism, refusal);
         } else if let Some(proved) = login.proved().filter(|_| login.is_complete()) {
-            audit::succeeded(broker, &self.identity, mechanism, proved);
+            audit::succeeded(auth, &self.identity, mechanism, proved);
         }
         match (outcome, head) {
             // GSSAPI ends with the client's token, and no frame follows that.

@@ -5,9 +5,9 @@ use protocol::messages::SaslAuthenticateResponse;
 use protocol::{ApiKey, Decoder, ErrorCode, Message, Segment, Str, frame};
 use security::sasl::{Mechanism, Refusal};
 
-use super::machine::{Answer, Login};
-use crate::connection::CloseReason;
-use crate::dispatch::encode;
+use crate::connection::encode;
+use crate::session::CloseReason;
+use crate::session::login::{Answer, Login};
 
 /// A response, or why the connection ends without one.
 pub(super) type Encoded = Result<Vec<Segment>, CloseReason>;

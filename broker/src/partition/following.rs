@@ -1,8 +1,10 @@
 //! What a partition does as follower, and for its in-sync replicas as leader.
 
+use std::fmt::Debug;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use protocol::Uuid;
 use replica::{
     Changed, Divergence, FetchPosition, FromLeader, IsrOutcome, IsrProposal, NextFetch, TakeError,
     Truncation,
@@ -203,4 +205,12 @@ impl Partition {
         drop(inner);
         wakeups.wake();
     }
+}
+
+/// One partition's proposal.
+#[derive(Debug, Clone)]
+pub(crate) struct PartitionProposal {
+    pub(crate) topic_id: Uuid,
+    pub(crate) partition: i32,
+    pub(crate) proposal: IsrProposal,
 }

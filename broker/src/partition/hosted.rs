@@ -18,9 +18,8 @@ use super::moves::Move;
 use super::registry::assignment;
 use super::settings::TopicSettings;
 use super::transactions::sequence_refusal;
-use super::validate;
 use super::waiters::{CommitWait, FetchWait, News, Waiters, Wakeups, Watched};
-use crate::internal_topics::is_internal;
+use super::{is_internal, validate};
 use crate::throttle::{Limits, Marks};
 use crate::traffic::PartitionTraffic;
 

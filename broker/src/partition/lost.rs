@@ -11,10 +11,10 @@ use quorum::image::{PartitionImage, TopicImage};
 use replica::IsrOutcome;
 use storage::LogDir;
 
+use super::PartitionProposal;
 use super::directories::Place;
 use super::registry::Partitions;
 use super::withdrawals::counts_on;
-use crate::replication::PartitionProposal;
 
 /// After so many withdrawals without a decision, a replica that nobody counts on gets its empty log: controllers of older versions
 /// refuse them.

@@ -20,6 +20,7 @@
 //! | [`compaction`] | of compacted topics only the newest record of each key stays |
 //! | [`compaction_pace`] | how fast a compaction may read and write |
 //! | [`settings`] | a topic's configs as the partition needs them |
+//! | [`reports`] | disk usage and traffic of the local replicas |
 //!
 //! A record is committed (visible, and acknowledged under acks=all) when it is on every in-sync replica, and on the disk
 //! of this one if `log.flush.before.ack` says so: what a consumer has seen does not vanish with the power.
@@ -37,6 +38,7 @@ mod moves;
 mod read;
 mod registry;
 mod reopen;
+pub(crate) mod reports;
 mod settings;
 mod transactions;
 mod validate;
@@ -45,11 +47,12 @@ mod withdrawals;
 
 pub(crate) use compaction::Compactor;
 pub(crate) use directories::{ClosedDirectory, Directories, Directory, Notes, NotesError};
-pub(crate) use following::TruncateError;
+pub(crate) use following::{PartitionProposal, TruncateError};
 pub(crate) use gate::{LogDirGate, Probe};
 pub(crate) use hosted::{Accepted, Partition, Produce, Refusal};
-pub(crate) use read::{OffsetQuery, PartitionRead, ReadRequest, Reader};
+pub(crate) use read::{OffsetQuery, PartitionRead, ReadRequest, Reader, part};
 pub(crate) use registry::{HostedTopic, Partitions, PartitionsView};
+pub(crate) use settings::is_internal;
 pub(crate) use storage::producers::Verification;
 pub(crate) use transactions::Marker;
 pub(crate) use waiters::{CommitOutcome, CommitWait, FetchWait, SessionNews, Watched};

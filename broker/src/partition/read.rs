@@ -2,6 +2,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
+use protocol::messages::fetch_request::FetchPartition;
 use protocol::{ErrorCode, Segment};
 use replica::{Divergence, FollowerFetch, Noted, ReadRange, Registration, ServeError};
 use storage::DiskFailure;
@@ -446,4 +447,26 @@ pub(super) fn join(slice: &LogSlice) -> Result<Bytes, ErrorCode> {
         }
     }
     Ok(out.freeze())
+}
+
+/// What of a fetch is asked of one partition when `used` bytes are taken. The first one with records returns a batch
+/// even above all limits (KIP-74): a client must be able to get past it.
+pub(crate) fn part(
+    wanted: &FetchPartition,
+    reader: Reader,
+    max_bytes: usize,
+    used: usize,
+) -> ReadRequest {
+    let partition_max = usize::try_from(wanted.partition_max_bytes).unwrap_or(0);
+    ReadRequest {
+        range: ReadRange {
+            offset: wanted.fetch_offset,
+            max_bytes: partition_max.min(max_bytes.saturating_sub(used)),
+            min_one: used == 0,
+        },
+        leader_epoch: wanted.current_leader_epoch,
+        last_fetched_epoch: wanted.last_fetched_epoch,
+        log_start_offset: wanted.log_start_offset,
+        reader,
+    }
 }

@@ -170,6 +170,14 @@ impl Default for TopicSettings {
     }
 }
 
+const INTERNAL_TOPICS: [&str; 3] =
+    [groups::OFFSETS_TOPIC, transactions::TRANSACTIONS_TOPIC, "__share_group_state"];
+
+/// Whether clients may neither write to a topic of this name nor create it by asking for it.
+pub(crate) fn is_internal(topic: &str) -> bool {
+    INTERNAL_TOPICS.contains(&topic)
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::{BTreeMap, BTreeSet};

@@ -5,9 +5,9 @@ use quorum::MetadataImage;
 use quorum::image::PartitionImage;
 use replica::IsrProposal;
 
+use super::PartitionProposal;
 use super::hosted::Partition;
 use super::registry::{Partitions, Slot};
-use crate::replication::PartitionProposal;
 
 impl Partitions {
     /// The withdrawals that are due: of each replica whose log is gone, and of those that cannot be opened, or have failed a read as

@@ -7,11 +7,11 @@
 //! Invariant: only [`request`] pauses a connection, on the node that the client is connected to, for the time that the response
 //! names. So a forwarded request pauses its client, and not the link to the controller.
 
-mod metrics;
 mod request;
 mod throttle_time;
 
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -19,12 +19,13 @@ use protocol::Str;
 use security::acl::{CLUSTER, Operation, ResourceType};
 use security::quota::{Bucket, Kind, Meters, Quota, Quotas, Rate, Windows};
 
+use crate::authorization::Authorization;
+use crate::clock::Clock;
 use crate::config::Configs;
-use crate::connection::Service;
-use crate::context::{Broker, RequestContext};
-use crate::session::Proof;
+use crate::image_cell::ImageCell;
+use crate::metrics::Metrics;
+use crate::session::{Proof, RequestContext};
 
-pub(crate) use metrics::QuotaMetrics;
 pub(crate) use request::metered;
 
 /// Before its id in the client id of a node.
@@ -33,6 +34,10 @@ const NODE_PREFIX: &str = "broker-";
 /// What clients have used of this node. Every delay is in ms, and 0 for a client within its quota.
 #[derive(Debug)]
 pub(crate) struct Usage {
+    image: Arc<ImageCell>,
+    authorization: Arc<Authorization>,
+    clock: Arc<dyn Clock>,
+    metrics: Arc<Metrics>,
     windows: Windows,
     produced: Mutex<Meters<Rate>>,
     fetched: Mutex<Meters<Rate>>,
@@ -42,7 +47,13 @@ pub(crate) struct Usage {
 }
 
 impl Usage {
-    pub(crate) fn new(configs: &Configs) -> Self {
+    pub(crate) fn new(
+        configs: &Configs,
+        image: Arc<ImageCell>,
+        authorization: Arc<Authorization>,
+        clock: Arc<dyn Clock>,
+        metrics: Arc<Metrics>,
+    ) -> Self {
         let number = |key: &str| u32::try_from(configs.static_long(key)).unwrap_or(1);
         let windows = Windows::new(number("quota.window.num"), number("quota.window.size.seconds"));
         let of_mutations = Windows::new(
@@ -51,6 +62,10 @@ impl Usage {
         );
         let rates = || Mutex::new(Meters::new(windows));
         Self {
+            image,
+            authorization,
+            clock,
+            metrics,
             windows,
             produced: rates(),
             fetched: rates(),
@@ -123,7 +138,7 @@ pub(crate) fn node_client_id(node_id: i32) -> Str {
 
 /// The quota of a kind that applies to a request. Nodes have none; they neither produce nor consume.
 pub(crate) fn quota_of<'a>(
-    broker: &Broker,
+    usage: &Usage,
     quotas: &Quotas,
     ctx: &'a RequestContext,
     kind: Kind,
@@ -132,18 +147,27 @@ pub(crate) fn quota_of<'a>(
     let quota = quotas.of_client(kind, identity.principal.name(), client_id)?;
     let is_node = !matches!(kind, Kind::Produce | Kind::Fetch)
         && client_id.strip_prefix(NODE_PREFIX).is_some_and(|id| id.parse::<i32>().is_ok())
-        && broker.allows(identity, Operation::ClusterAction, ResourceType::Cluster, CLUSTER);
+        && usage.authorization.allows(
+            identity,
+            Operation::ClusterAction,
+            ResourceType::Cluster,
+            CLUSTER,
+        );
     (!is_node && identity.proof != Proof::ThisNode).then_some(quota)
 }
 
 /// Counts a new connection. If its address is above its quota, gives the time after which the connection is to be closed unserved:
 /// closing it at once would bring the next attempt at once.
-pub(crate) fn connection_refusal(broker: &Broker, ip: IpAddr) -> Option<Duration> {
-    let quota = broker.image().quotas().all().of_address(ip).filter(|_| !broker.is_node(ip))?;
-    let (windows, now_ms) = (broker.usage.windows, broker.clock.monotonic_ms());
-    let mut meters = broker.usage.connected.lock();
+pub(crate) fn connection_refusal(
+    usage: &Usage,
+    ip: IpAddr,
+    is_node: impl FnOnce() -> bool,
+) -> Option<Duration> {
+    let quota = usage.image.load().quotas().all().of_address(ip).filter(|_| !is_node())?;
+    let (windows, now_ms) = (usage.windows, usage.clock.monotonic_ms());
+    let mut meters = usage.connected.lock();
     let delay_ms = meters.of(quota.owner, now_ms).take(1.0, quota.limit, windows, now_ms).err()?;
-    broker.metrics.quotas.connections.inc();
+    usage.metrics.quotas.connections.inc();
     Some(Duration::from_millis(delay_ms.min(windows.size_ms())))
 }
 

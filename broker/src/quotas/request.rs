@@ -8,24 +8,23 @@ use bytes::Bytes;
 use protocol::{ApiKey, Decoder, Segment, frame};
 use security::quota::Kind;
 
-use super::{quota_of, throttle_time, throttle_time_ms};
+use super::{Usage, quota_of, throttle_time, throttle_time_ms};
 use crate::connection::Reply;
-use crate::context::{Broker, RequestContext};
-use crate::session::Session;
+use crate::session::{RequestContext, Session};
 
 /// Has `answer` handle a frame, and counts what that costs.
 pub(crate) fn metered(
-    broker: &Arc<Broker>,
+    usage: &Arc<Usage>,
     session: &mut Session,
     frame: Bytes,
     answer: impl FnOnce(&mut Session, Bytes) -> Reply,
 ) -> Reply {
-    if !broker.image.has_client_quotas() {
+    if !usage.image.has_client_quotas() {
         return answer(session, frame);
     }
     // The first request after a login is the user's, too.
     session.take_up_login();
-    let Some(request) = Metered::of(broker, session, &frame) else { return answer(session, frame) };
+    let Some(request) = Metered::of(usage, session, &frame) else { return answer(session, frame) };
     let begun = Instant::now();
     let reply = answer(session, frame);
     let mut worked = begun.elapsed();
@@ -64,14 +63,14 @@ pub(crate) fn metered(
 }
 
 /// Counts the bytes of a produce request, and gives the delay.
-fn count_produced(broker: &Broker, ctx: &RequestContext, bytes: usize) -> u64 {
-    let quota = quota_of(broker, broker.image().quotas().all(), ctx, Kind::Produce);
-    quota.map_or(0, |quota| broker.usage.produce(quota, bytes, broker.clock.monotonic_ms()))
+fn count_produced(usage: &Usage, ctx: &RequestContext, bytes: usize) -> u64 {
+    let quota = quota_of(usage, usage.image.load().quotas().all(), ctx, Kind::Produce);
+    quota.map_or(0, |quota| usage.produce(quota, bytes, usage.clock.monotonic_ms()))
 }
 
 /// A request that is counted.
 struct Metered {
-    broker: Arc<Broker>,
+    usage: Arc<Usage>,
     ctx: RequestContext,
     key: ApiKey,
     /// What its bytes have earned. They are counted at once: the client may not wait for the response.
@@ -80,7 +79,7 @@ struct Metered {
 
 impl Metered {
     /// `None` before the client has logged in, and for a frame that is no request.
-    fn of(broker: &Arc<Broker>, session: &Session, frame: &Bytes) -> Option<Self> {
+    fn of(usage: &Arc<Usage>, session: &Session, frame: &Bytes) -> Option<Self> {
         let header = frame::decode_request_header(&mut Decoder::new(frame.clone())).ok()?;
         let key = ApiKey::try_from(header.api_key).ok().filter(|_| session.is_logged_in())?;
         let ctx = RequestContext {
@@ -91,8 +90,8 @@ impl Metered {
             api_version: header.api_version,
         };
         let bytes_delay_ms =
-            if key == ApiKey::Produce { count_produced(broker, &ctx, frame.len()) } else { 0 };
-        Some(Self { broker: Arc::clone(broker), ctx, key, bytes_delay_ms })
+            if key == ApiKey::Produce { count_produced(usage, &ctx, frame.len()) } else { 0 };
+        Some(Self { usage: Arc::clone(usage), ctx, key, bytes_delay_ms })
     }
 
     /// Counts the request, and pauses the connection for that or for the throttle time that the handler has answered.
@@ -105,10 +104,9 @@ impl Metered {
 
     /// Counts the time, and gives the longer of its delay and that of the bytes.
     fn count(&self, worked: Duration) -> u64 {
-        let broker = &*self.broker;
-        let quota = quota_of(broker, broker.image().quotas().all(), &self.ctx, Kind::Request);
-        let delay_ms =
-            quota.map(|quota| broker.usage.work(quota, worked, broker.clock.monotonic_ms()));
+        let usage = &*self.usage;
+        let quota = quota_of(usage, usage.image.load().quotas().all(), &self.ctx, Kind::Request);
+        let delay_ms = quota.map(|quota| usage.work(quota, worked, usage.clock.monotonic_ms()));
         delay_ms.unwrap_or(0).max(self.bytes_delay_ms)
     }
 
@@ -116,7 +114,7 @@ impl Metered {
         if delay_ms > 0 {
             let delay = Duration::from_millis(throttle_time_ms(delay_ms).unsigned_abs().into());
             self.ctx.identity.pause.extend_to(tokio::time::Instant::now() + delay);
-            self.broker.metrics.quotas.throttled(self.key, delay);
+            self.usage.metrics.quotas.throttled(self.key, delay);
         }
     }
 

@@ -8,7 +8,7 @@ use protocol::messages::{AlterPartitionRequest, AlterPartitionResponse};
 use protocol::{ErrorCode, Uuid};
 use replica::IsrOutcome;
 
-use super::PartitionProposal;
+use crate::partition::PartitionProposal;
 
 /// First version that carries the members' broker epochs.
 pub(crate) const VERSION: i16 = 3;

@@ -4,29 +4,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use protocol::Uuid;
 use quorum::MetadataImage;
-use replica::{IsrOutcome, IsrProposal};
+use replica::IsrOutcome;
 use tokio_util::sync::CancellationToken;
 
 use super::ReplicationSettings;
 use crate::clock::Clock;
 use crate::image_cell::ImageCell;
-use crate::partition::{Partition, Partitions};
+use crate::partition::{Partition, PartitionProposal, Partitions};
 
 /// Pause after proposals without effect: the controller, or the metadata, is on its way.
 const BACKOFF: Duration = Duration::from_millis(50);
 /// Longest and shortest time between looks at who lags.
 const MAX_PERIOD: Duration = Duration::from_secs(5);
 const MIN_PERIOD: Duration = Duration::from_millis(50);
-
-/// One partition's proposal.
-#[derive(Debug, Clone)]
-pub(crate) struct PartitionProposal {
-    pub(crate) topic_id: Uuid,
-    pub(crate) partition: i32,
-    pub(crate) proposal: IsrProposal,
-}
 
 /// Who decides about in-sync replicas: the controller, by AlterPartition (KIP-497).
 pub(crate) trait IsrChanges: Send + Sync + Debug {

@@ -30,7 +30,7 @@ use std::time::Duration;
 
 use crate::config::Configs;
 
-pub(crate) use isr::{IsrChanges, PartitionProposal};
+pub(crate) use isr::IsrChanges;
 pub(crate) use manager::Replication;
 pub(crate) use selector::{preferred_replica, reads_near};
 

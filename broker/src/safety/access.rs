@@ -16,8 +16,7 @@ use security::acl::{CLUSTER, Operation, ResourceType};
 use transport::SettingsError;
 
 use super::http::{message, not_active};
-use crate::admin::Readiness;
-use crate::context::Broker;
+use super::{Safety, Slot};
 use crate::listener::Listener;
 use crate::login::is_password_of;
 use crate::session::{Identity, Proof};
@@ -52,22 +51,27 @@ impl Access {
         }))
     }
 
-    async fn check(&self, broker: &Arc<Broker>, request: &Parts) -> Result<(), Denied> {
-        let verify = |credentials| verify(Arc::clone(broker), credentials);
+    async fn check(&self, safety: &Arc<Safety>, request: &Parts) -> Result<(), Denied> {
+        let verify = |credentials| verify(Arc::clone(safety), credentials);
         let (user, proof) = match self.logins.user(request, verify).await {
             Err(denied @ (Denied::NotEncrypted | Denied::NoLogin)) if self.allows_anonymous => {
                 (User::anonymous(request).ok_or(denied)?, Proof::Nothing)
             }
             user => (user?, Proof::Credentials),
         };
-        let (listener, peer) = (broker.listeners.primary(), SocketAddr::new(user.address, 0));
+        let (listener, peer) = (safety.listeners.primary(), SocketAddr::new(user.address, 0));
         let anonymous = Identity::anonymous(listener.name.clone(), listener.protocol, peer);
         let identity = Identity { principal: user.principal.clone(), proof, ..anonymous };
         let operation = match request.method {
             Method::GET | Method::HEAD => Operation::Describe,
             _ => Operation::Alter,
         };
-        if broker.allows(&identity, operation, ResourceType::Cluster, CLUSTER) {
+        if safety.authenticator.authorization.allows(
+            &identity,
+            operation,
+            ResourceType::Cluster,
+            CLUSTER,
+        ) {
             return Ok(());
         }
         Err(Denied::lacks(&user, operation, ResourceType::Cluster, CLUSTER))
@@ -75,12 +79,16 @@ impl Access {
 }
 
 async fn verify(
-    broker: Arc<Broker>,
+    safety: Arc<Safety>,
     credentials: Credentials,
 ) -> Result<(Principal, Duration), Denied> {
     let Credentials::Basic { user, password } = credentials else { return Err(Denied::WrongLogin) };
     let principal = Principal::user(&user);
-    match tokio::task::spawn_blocking(move || is_password_of(&broker, &user, &password)).await {
+    match tokio::task::spawn_blocking(move || {
+        is_password_of(&safety.authenticator, &user, &password)
+    })
+    .await
+    {
         Ok(true) => Ok((principal, LIFETIME)),
         Ok(false) | Err(_) => Err(Denied::WrongLogin),
     }
@@ -88,13 +96,13 @@ async fn verify(
 
 /// Lets a request pass whose sender has the right for it. Users and ACLs are known once the broker serves.
 pub(super) async fn admit(
-    State((access, readiness)): State<(Arc<Access>, Arc<Readiness>)>,
+    State((access, slot)): State<(Arc<Access>, Arc<Slot>)>,
     request: Request,
     next: Next,
 ) -> Response {
-    let Some(broker) = readiness.broker() else { return not_active(None) };
+    let Some(safety) = slot.get() else { return not_active(None) };
     let (parts, body) = request.into_parts();
-    match access.check(&broker, &parts).await {
+    match access.check(&safety, &parts).await {
         Ok(()) => next.run(Request::from_parts(parts, body)).await,
         Err(denied) => denied.respond(|status, text| message(status, text, None)),
     }

@@ -11,9 +11,8 @@ use quorum::record::ConfigResource;
 
 use super::answers::{DrainAnswer, MovesAnswer, StopAnswer, blocked_answers, notes};
 use super::questions::{NotActive, confirm, spread_aside};
-use super::{minimum, survey};
-use crate::context::Broker;
-use crate::controller::SubmitError;
+use super::{Safety, minimum, survey};
+use crate::cluster::SubmitError;
 
 /// Partitions that are being moved at a time: bounds what a move costs those who use the cluster.
 const MAX_MOVING: usize = 50;
@@ -43,21 +42,21 @@ impl From<SubmitError> for ActionError {
     }
 }
 
-pub(super) async fn drain(broker: &Broker, brokers: Vec<i32>) -> Result<DrainAnswer, ActionError> {
-    confirm(broker).await?;
-    let drained = broker.controller.submit(DrainLeaders { brokers }).await?;
+pub(super) async fn drain(safety: &Safety, brokers: Vec<i32>) -> Result<DrainAnswer, ActionError> {
+    confirm(safety).await?;
+    let drained = safety.cluster.controller.submit(DrainLeaders { brokers }).await?;
     Ok(DrainAnswer { moved: drained.moved, left: drained.left })
 }
 
-pub(super) async fn move_off(broker: &Broker, brokers: &[i32]) -> Result<MovesAnswer, ActionError> {
-    confirm(broker).await?;
-    let survey = survey::gather(broker).await;
-    let plan = evacuate(&broker.image(), &survey, brokers, MAX_MOVING);
-    let (planned, blocked) = begin(broker, plan, false).await?;
-    let left = remaining(&broker.image(), &survey.sizes, brokers);
+pub(super) async fn move_off(safety: &Safety, brokers: &[i32]) -> Result<MovesAnswer, ActionError> {
+    confirm(safety).await?;
+    let survey = survey::gather(safety).await;
+    let plan = evacuate(&safety.cluster.image(), &survey, brokers, MAX_MOVING);
+    let (planned, blocked) = begin(safety, plan, false).await?;
+    let left = remaining(&safety.cluster.image(), &survey.sizes, brokers);
     Ok(MovesAnswer {
         planned,
-        moving: under_way(&broker.image()),
+        moving: under_way(&safety.cluster.image()),
         left: left.replicas,
         bytes_left: left.bytes,
         blocked: blocked_answers(blocked),
@@ -65,15 +64,15 @@ pub(super) async fn move_off(broker: &Broker, brokers: &[i32]) -> Result<MovesAn
     })
 }
 
-pub(super) async fn spread_out(broker: &Broker) -> Result<MovesAnswer, ActionError> {
-    confirm(broker).await?;
-    let (survey, unanswered) = survey::gather_with_unanswered(broker).await;
+pub(super) async fn spread_out(safety: &Safety) -> Result<MovesAnswer, ActionError> {
+    confirm(safety).await?;
+    let (survey, unanswered) = survey::gather_with_unanswered(safety).await;
     let survey = Arc::new(survey);
-    let image = broker.image();
+    let image = safety.cluster.image();
     let whole = spread_aside(&image, &survey, MAX_PROPOSED).await?;
     let next = spread_aside(&image, &survey, MAX_MOVING).await?;
-    let (planned, blocked) = begin(broker, next, false).await?;
-    let moving = under_way(&broker.image());
+    let (planned, blocked) = begin(safety, next, false).await?;
+    let moving = under_way(&safety.cluster.image());
     // The caller takes an answer without moves for the end, and would not ask again.
     if moving + planned == 0
         && let Some(id) = unanswered.into_iter().filter(|id| image.is_active(*id)).min()
@@ -94,25 +93,27 @@ pub(super) async fn spread_out(broker: &Broker) -> Result<MovesAnswer, ActionErr
 }
 
 pub(super) async fn resize_topic(
-    broker: &Broker,
+    safety: &Safety,
     topic: &str,
     replicas: usize,
 ) -> Result<MovesAnswer, ActionError> {
-    confirm(broker).await?;
-    let survey = survey::gather(broker).await;
-    let image = broker.image();
+    confirm(safety).await?;
+    let survey = survey::gather(safety).await;
+    let image = safety.cluster.image();
     let missing = || ActionError::Missing(format!("there is no topic {topic}"));
     let known = image.topic(topic).ok_or_else(missing)?;
     let has_more = known.iter().any(|(_, partition)| partition.target_replicas().len() > replicas);
-    if has_more && let Some(why) = minimum::forbids(&broker.configs, &image, known, replicas) {
+    if has_more
+        && let Some(why) = minimum::forbids(&safety.cluster.configs, &image, known, replicas)
+    {
         return Err(ActionError::Refused(why));
     }
     let plan = resize(&image, &survey, topic, replicas, MAX_MOVING).ok_or_else(missing)?;
     if !plan.moves.is_empty() {
-        minimum::raise(broker, known, replicas).await?;
+        minimum::raise(safety, known, replicas).await?;
     }
-    let (planned, blocked) = begin(broker, plan, true).await?;
-    let image = broker.image();
+    let (planned, blocked) = begin(safety, plan, true).await?;
+    let image = safety.cluster.image();
     let left = misfits(&image, &survey.sizes, topic, replicas).ok_or_else(missing)?;
     Ok(MovesAnswer {
         planned,
@@ -131,11 +132,11 @@ fn awaited(own: usize, is_blocked: bool, all: usize) -> usize {
 }
 
 pub(super) async fn stop_moves(
-    broker: &Broker,
+    safety: &Safety,
     brokers: &[i32],
 ) -> Result<StopAnswer, ActionError> {
-    confirm(broker).await?;
-    let image = broker.image();
+    confirm(safety).await?;
+    let image = safety.cluster.image();
     let moves = image.topics().iter().flat_map(|topic| {
         let off = topic.iter().filter(|(_, partition)| {
             partition.removing_replicas.iter().any(|id| brokers.contains(id))
@@ -148,20 +149,20 @@ pub(super) async fn stop_moves(
     });
     let partitions: Vec<_> = moves.collect();
     let command = AlterReassignments { partitions, allow_replication_factor_change: true };
-    let answers = broker.controller.submit(command).await?;
+    let answers = safety.cluster.controller.submit(command).await?;
     Ok(StopAnswer { cancelled: answers.iter().filter(|answer| answer.is_ok()).count() })
 }
 
-pub(super) async fn unregister(broker: &Broker, broker_id: i32) -> Result<(), ActionError> {
-    confirm(broker).await?;
-    let left = remaining(&broker.image(), &Default::default(), &[broker_id]);
+pub(super) async fn unregister(safety: &Safety, broker_id: i32) -> Result<(), ActionError> {
+    confirm(safety).await?;
+    let left = remaining(&safety.cluster.image(), &Default::default(), &[broker_id]);
     if left.replicas > 0 {
         return Err(ActionError::Refused(format!(
             "broker {broker_id} still has {} replicas; evacuate it first",
             left.replicas
         )));
     }
-    match broker.controller.submit(UnregisterBroker { broker_id }).await? {
+    match safety.cluster.controller.submit(UnregisterBroker { broker_id }).await? {
         // One that is not registered (any more) is what was asked for.
         Ok(()) | Err(UnregisterError::NotRegistered(_)) => Ok(()),
         Err(error @ UnregisterError::LastReplica { .. }) => {
@@ -172,7 +173,7 @@ pub(super) async fn unregister(broker: &Broker, broker_id: i32) -> Result<(), Ac
 
 /// Changes one dynamic config, as IncrementalAlterConfigs does.
 pub(super) async fn set_config(
-    broker: &Broker,
+    safety: &Safety,
     resource: ConfigResource,
     key: &str,
     op: ConfigOp,
@@ -180,7 +181,7 @@ pub(super) async fn set_config(
     let changes = vec![(key.to_owned(), op)];
     let change = ResourceChange { resource, changes, replace_all: false };
     let command = AlterConfigs { resources: vec![change], validate_only: false };
-    let answers = broker.controller.submit(command).await?;
+    let answers = safety.cluster.controller.submit(command).await?;
     match answers.into_iter().next() {
         Some(Err(error)) => Err(ActionError::Refused(error.to_string())),
         _ => Ok(()),
@@ -188,7 +189,7 @@ pub(super) async fn set_config(
 }
 
 async fn begin(
-    broker: &Broker,
+    safety: &Safety,
     plan: Plan,
     allow_replication_factor_change: bool,
 ) -> Result<(usize, Vec<quorum::balance::Blocked>), ActionError> {
@@ -197,7 +198,7 @@ async fn begin(
     }
     let partitions = plan.moves;
     let command = AlterReassignments { partitions, allow_replication_factor_change };
-    let answers = broker.controller.submit(command).await?;
+    let answers = safety.cluster.controller.submit(command).await?;
     for error in answers.iter().filter_map(|answer| answer.as_ref().err()) {
         tracing::warn!("a planned move was refused: {error}");
     }

@@ -1,20 +1,18 @@
 //! The levels of the features that all nodes have to support (KIP-584). After an upgrade they stay where they were, so that the older
 //! version can still be started, until somebody raises them.
 
-use std::sync::Arc;
-
 use quorum::features::{Feature, SUPPORTED};
 
+use super::Safety;
 use super::actions::ActionError;
 use super::answers::{FeatureAnswer, FeaturesAnswer};
 use super::questions::{NotActive, confirm};
 use crate::cluster::features;
-use crate::context::Broker;
 
 /// The finalized levels, and the highest that this version supports.
-pub(super) async fn ask(broker: &Broker) -> Result<FeaturesAnswer, NotActive> {
-    confirm(broker).await?;
-    let image = broker.image();
+pub(super) async fn ask(safety: &Safety) -> Result<FeaturesAnswer, NotActive> {
+    confirm(safety).await?;
+    let image = safety.cluster.image();
     let answer = |feature: &Feature| FeatureAnswer {
         name: feature.name,
         level: image.feature_level(feature.name),
@@ -24,7 +22,7 @@ pub(super) async fn ask(broker: &Broker) -> Result<FeaturesAnswer, NotActive> {
 }
 
 /// Raises all of them to the highest level that this version supports, or none if any node does not support one.
-pub(super) async fn raise(broker: &Arc<Broker>) -> Result<(), ActionError> {
-    confirm(broker).await?;
-    features::raise(broker).await.map(drop).map_err(ActionError::Refused)
+pub(super) async fn raise(safety: &Safety) -> Result<(), ActionError> {
+    confirm(safety).await?;
+    features::raise(&safety.cluster).await.map(drop).map_err(ActionError::Refused)
 }

@@ -14,9 +14,7 @@ use super::access::{Access, admit};
 use super::actions::{self, ActionError};
 use super::answers::Message;
 use super::questions::{self, NotActive};
-use super::{bandwidth, features};
-use crate::admin::Readiness;
-use crate::context::Broker;
+use super::{Safety, Slot, bandwidth, features};
 
 /// The cluster's id.
 const CLUSTER_ID: HeaderName = HeaderName::from_static("vltava-cluster-id");
@@ -27,10 +25,10 @@ const MAX_BROKERS: usize = 1_000;
 /// Replicas that a partition may have.
 const MAX_REPLICAS: usize = 1_000;
 
-type Ready = State<Arc<Readiness>>;
+type Ready = State<Arc<Slot>>;
 
 /// The paths of this module.
-pub(crate) fn router(readiness: Arc<Readiness>, access: Option<Access>) -> Router {
+pub(crate) fn router(slot: Arc<Slot>, access: Option<Access>) -> Router {
     let routes = Router::new()
         .route("/safety/restart", get(restart))
         .route("/safety/replicas", get(replicas))
@@ -43,20 +41,20 @@ pub(crate) fn router(readiness: Arc<Readiness>, access: Option<Access>) -> Route
         .route("/safety/resize", post(resize))
         .route("/safety/stop-moves", post(stop_moves))
         .route("/safety/unregister", post(unregister))
-        .layer(middleware::from_fn_with_state(Arc::clone(&readiness), say_who_answers))
-        .with_state(Arc::clone(&readiness));
+        .layer(middleware::from_fn_with_state(Arc::clone(&slot), say_who_answers))
+        .with_state(Arc::clone(&slot));
     let Some(access) = access else { return routes };
-    routes.route_layer(middleware::from_fn_with_state((Arc::new(access), readiness), admit))
+    routes.route_layer(middleware::from_fn_with_state((Arc::new(access), slot), admit))
 }
 
 /// Adds to each answer which cluster it is about, and how much this node knows of its metadata: whoever asks may know more, and
 /// then this is not the cluster that was meant.
-async fn say_who_answers(State(readiness): Ready, request: Request, next: Next) -> Response {
+async fn say_who_answers(State(slot): Ready, request: Request, next: Next) -> Response {
     let mut response = next.run(request).await;
-    let Some(broker) = readiness.broker() else { return response };
-    let Some(status) = broker.quorum.status().await else { return response };
+    let Some(safety) = slot.get() else { return response };
+    let Some(status) = safety.cluster.quorum.status().await else { return response };
     let headers = response.headers_mut();
-    if let Ok(id) = HeaderValue::from_str(&broker.cluster_id) {
+    if let Ok(id) = HeaderValue::from_str(&safety.cluster.id) {
         headers.insert(CLUSTER_ID, id);
     }
     headers.insert(METADATA_OFFSET, status.high_watermark.into());
@@ -122,108 +120,108 @@ fn done<T: Serialize>(answer: Result<T, ActionError>) -> Response {
 }
 
 /// The broker, once it serves.
-fn of(readiness: &Readiness) -> Result<Arc<Broker>, Box<Response>> {
-    readiness.broker().ok_or_else(|| Box::new(not_active(None)))
+fn of(slot: &Slot) -> Result<Arc<Safety>, Box<Response>> {
+    slot.get().ok_or_else(|| Box::new(not_active(None)))
 }
 
 /// Runs `$ask` with the broker and the ids of the query.
 macro_rules! asked {
-    ($readiness:ident, $query:ident, |$broker:ident, $ids:ident| $ask:expr) => {{
-        let ($broker, $ids) = match (of(&$readiness), $query.ids()) {
-            (Ok(broker), Ok(ids)) => (broker, ids),
+    ($slot:ident, $query:ident, |$safety:ident, $ids:ident| $ask:expr) => {{
+        let ($safety, $ids) = match (of(&$slot), $query.ids()) {
+            (Ok(safety), Ok(ids)) => (safety, ids),
             (Err(refusal), _) | (_, Err(refusal)) => return *refusal,
         };
         $ask
     }};
 }
 
-async fn restart(State(readiness): Ready, Query(query): Query<Named>) -> Response {
-    asked!(readiness, query, |broker, ids| told(questions::restart(&broker, ids).await))
+async fn restart(State(slot): Ready, Query(query): Query<Named>) -> Response {
+    asked!(slot, query, |safety, ids| told(questions::restart(&safety, ids).await))
 }
 
-async fn replicas(State(readiness): Ready, Query(query): Query<Named>) -> Response {
-    asked!(readiness, query, |broker, ids| told(questions::replicas(&broker, &ids).await))
+async fn replicas(State(slot): Ready, Query(query): Query<Named>) -> Response {
+    asked!(slot, query, |safety, ids| told(questions::replicas(&safety, &ids).await))
 }
 
-async fn quorum(State(readiness): Ready) -> Response {
-    match of(&readiness) {
-        Ok(broker) => told(questions::quorum(&broker).await),
+async fn quorum(State(slot): Ready) -> Response {
+    match of(&slot) {
+        Ok(safety) => told(questions::quorum(&safety).await),
         Err(refusal) => *refusal,
     }
 }
 
-async fn drain(State(readiness): Ready, Query(query): Query<Named>) -> Response {
-    asked!(readiness, query, |broker, ids| done(actions::drain(&broker, ids).await))
+async fn drain(State(slot): Ready, Query(query): Query<Named>) -> Response {
+    asked!(slot, query, |safety, ids| done(actions::drain(&safety, ids).await))
 }
 
-async fn evacuate(State(readiness): Ready, Query(query): Query<Named>) -> Response {
-    asked!(readiness, query, |broker, ids| done(actions::move_off(&broker, &ids).await))
+async fn evacuate(State(slot): Ready, Query(query): Query<Named>) -> Response {
+    asked!(slot, query, |safety, ids| done(actions::move_off(&safety, &ids).await))
 }
 
-async fn spread(State(readiness): Ready) -> Response {
-    match of(&readiness) {
-        Ok(broker) => done(actions::spread_out(&broker).await),
+async fn spread(State(slot): Ready) -> Response {
+    match of(&slot) {
+        Ok(safety) => done(actions::spread_out(&safety).await),
         Err(refusal) => *refusal,
     }
 }
 
-async fn proposal(State(readiness): Ready) -> Response {
-    match of(&readiness) {
-        Ok(broker) => told(questions::proposal(&broker).await),
+async fn proposal(State(slot): Ready) -> Response {
+    match of(&slot) {
+        Ok(safety) => told(questions::proposal(&safety).await),
         Err(refusal) => *refusal,
     }
 }
 
-async fn bandwidth_now(State(readiness): Ready) -> Response {
-    match of(&readiness) {
-        Ok(broker) => told(bandwidth::ask(&broker).await),
+async fn bandwidth_now(State(slot): Ready) -> Response {
+    match of(&slot) {
+        Ok(safety) => told(bandwidth::ask(&safety).await),
         Err(refusal) => *refusal,
     }
 }
 
-async fn limit_bandwidth(State(readiness): Ready, Query(limit): Query<Limit>) -> Response {
+async fn limit_bandwidth(State(slot): Ready, Query(limit): Query<Limit>) -> Response {
     if limit.bytes_per_second.is_some_and(|rate| rate < 1) {
         let text = "bytesPerSecond: write at least 1, or leave it out for no limit".to_owned();
         return message(StatusCode::BAD_REQUEST, text, None);
     }
-    match of(&readiness) {
-        Ok(broker) => done(bandwidth::limit(&broker, limit.bytes_per_second).await),
+    match of(&slot) {
+        Ok(safety) => done(bandwidth::limit(&safety, limit.bytes_per_second).await),
         Err(refusal) => *refusal,
     }
 }
 
-async fn feature_levels(State(readiness): Ready) -> Response {
-    match of(&readiness) {
-        Ok(broker) => told(features::ask(&broker).await),
+async fn feature_levels(State(slot): Ready) -> Response {
+    match of(&slot) {
+        Ok(safety) => told(features::ask(&safety).await),
         Err(refusal) => *refusal,
     }
 }
 
-async fn raise_features(State(readiness): Ready) -> Response {
-    match of(&readiness) {
-        Ok(broker) => done(features::raise(&broker).await),
+async fn raise_features(State(slot): Ready) -> Response {
+    match of(&slot) {
+        Ok(safety) => done(features::raise(&safety).await),
         Err(refusal) => *refusal,
     }
 }
 
-async fn resize(State(readiness): Ready, Query(wish): Query<Wish>) -> Response {
+async fn resize(State(slot): Ready, Query(wish): Query<Wish>) -> Response {
     if !(1..=MAX_REPLICAS).contains(&wish.replicas) {
         let text = format!("replicas={}: write 1 to {MAX_REPLICAS}", wish.replicas);
         return message(StatusCode::BAD_REQUEST, text, None);
     }
-    match of(&readiness) {
-        Ok(broker) => done(actions::resize_topic(&broker, &wish.topic, wish.replicas).await),
+    match of(&slot) {
+        Ok(safety) => done(actions::resize_topic(&safety, &wish.topic, wish.replicas).await),
         Err(refusal) => *refusal,
     }
 }
 
-async fn stop_moves(State(readiness): Ready, Query(query): Query<Named>) -> Response {
-    asked!(readiness, query, |broker, ids| done(actions::stop_moves(&broker, &ids).await))
+async fn stop_moves(State(slot): Ready, Query(query): Query<Named>) -> Response {
+    asked!(slot, query, |safety, ids| done(actions::stop_moves(&safety, &ids).await))
 }
 
-async fn unregister(State(readiness): Ready, Query(query): Query<Named>) -> Response {
-    asked!(readiness, query, |broker, ids| match ids.as_slice() {
-        [id] => done(actions::unregister(&broker, *id).await),
+async fn unregister(State(slot): Ready, Query(query): Query<Named>) -> Response {
+    asked!(slot, query, |safety, ids| match ids.as_slice() {
+        [id] => done(actions::unregister(&safety, *id).await),
         _ => message(StatusCode::BAD_REQUEST, "write broker=N, one broker".to_owned(), None),
     })
 }

@@ -7,10 +7,10 @@ use quorum::image::TopicImage;
 use quorum::record::ConfigResource;
 use transactions::TRANSACTIONS_TOPIC;
 
+use super::Safety;
 use super::actions::{ActionError, set_config};
-use crate::api::coordinator_topic::{TRANSACTIONS_MIN_ISR, transactions_min_isr};
 use crate::config::Configs;
-use crate::context::Broker;
+use crate::transactions::{TRANSACTIONS_MIN_ISR, transactions_min_isr};
 
 const MIN_ISR: &str = "min.insync.replicas";
 
@@ -46,7 +46,7 @@ pub(super) fn forbids(
 
 /// Sets what goes with more replicas, before there are more.
 pub(super) async fn raise(
-    broker: &Broker,
+    safety: &Safety,
     topic: &TopicImage,
     replicas: usize,
 ) -> Result<(), ActionError> {
@@ -55,15 +55,15 @@ pub(super) async fn raise(
     if *topic.name != *TRANSACTIONS_TOPIC {
         return Ok(());
     }
-    let configs = &broker.configs;
-    let now = configs.topic_long(&broker.image(), topic, MIN_ISR);
+    let configs = &safety.cluster.configs;
+    let now = configs.topic_long(&safety.cluster.image(), topic, MIN_ISR);
     let Some(fitting) =
         fitting(now, |replicas| transactions_min_isr(configs, replicas), (fewest, replicas))
     else {
         return Ok(());
     };
     let resource = ConfigResource::Topic(topic.name.to_string());
-    set_config(broker, resource, MIN_ISR, ConfigOp::Set(fitting.to_string())).await
+    set_config(safety, resource, MIN_ISR, ConfigOp::Set(fitting.to_string())).await
 }
 
 /// What to set instead of `now`. One that is higher than what goes with the former number of replicas is a person's.

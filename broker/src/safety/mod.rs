@@ -33,6 +33,13 @@
 //! | [`minimum`] | on how many copies a topic acknowledges that gets more or fewer |
 //! | [`survey`] | bytes of partitions, traffic and room on disks, from the brokers that have them |
 
+use std::sync::{Arc, OnceLock, Weak};
+
+use crate::cluster::Cluster;
+use crate::listener::Listeners;
+use crate::login::Authenticator;
+use crate::partition::Partitions;
+
 mod access;
 mod actions;
 mod answers;
@@ -45,3 +52,22 @@ mod survey;
 
 pub(crate) use access::Access;
 pub(crate) use http::router;
+
+/// The services behind the safety endpoints.
+#[derive(Debug)]
+pub(crate) struct Safety {
+    pub(crate) cluster: Arc<Cluster>,
+    pub(crate) partitions: Arc<Partitions>,
+    pub(crate) listeners: Arc<Listeners>,
+    pub(crate) authenticator: Arc<Authenticator>,
+}
+
+/// Refers to [`Safety`] once the node has recovered. The admin port opens before that.
+#[derive(Debug, Default)]
+pub(crate) struct Slot(pub(crate) OnceLock<Weak<Safety>>);
+
+impl Slot {
+    fn get(&self) -> Option<Arc<Safety>> {
+        self.0.get()?.upgrade()
+    }
+}

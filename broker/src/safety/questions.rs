@@ -12,8 +12,7 @@ use tokio::time::timeout;
 
 use super::actions::MAX_PROPOSED;
 use super::answers::{ProposalAnswer, QuorumAnswer, ReplicasAnswer, RestartAnswer, notes};
-use super::survey;
-use crate::context::Broker;
+use super::{Safety, survey};
 
 /// How long a question waits for a majority that confirms this controller.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(3);
@@ -23,39 +22,39 @@ const CONFIRM_TIMEOUT: Duration = Duration::from_secs(3);
 pub(super) struct NotActive(pub(super) Option<i32>);
 
 /// Waits until this node is known to have been the active controller after the question, and its image is as new.
-pub(super) async fn confirm(broker: &Broker) -> Result<QuorumStatus, NotActive> {
-    let elsewhere = || NotActive(broker.quorum.leader().node_id);
-    if !broker.quorum.leads() {
+pub(super) async fn confirm(safety: &Safety) -> Result<QuorumStatus, NotActive> {
+    let elsewhere = || NotActive(safety.cluster.quorum.leader().node_id);
+    if !safety.cluster.quorum.leads() {
         return Err(elsewhere());
     }
-    let confirmed = timeout(CONFIRM_TIMEOUT, broker.controller.submit(ReadBarrier)).await;
+    let confirmed = timeout(CONFIRM_TIMEOUT, safety.cluster.controller.submit(ReadBarrier)).await;
     if !matches!(confirmed, Ok(Ok(()))) {
         return Err(elsewhere());
     }
-    let status = broker.quorum.status().await.ok_or(NotActive(None))?;
-    if status.leader == Some(broker.config.node_id) { Ok(status) } else { Err(elsewhere()) }
+    let status = safety.cluster.quorum.status().await.ok_or(NotActive(None))?;
+    if status.leader == Some(safety.cluster.node_id) { Ok(status) } else { Err(elsewhere()) }
 }
 
 pub(super) async fn restart(
-    broker: &Broker,
+    safety: &Safety,
     brokers: Vec<i32>,
 ) -> Result<RestartAnswer, NotActive> {
-    let status = confirm(broker).await?;
-    let image = broker.image();
+    let status = confirm(safety).await?;
+    let image = safety.cluster.image();
     let verdict = may_stop(&image, &status, &brokers, |topic, partition| {
-        let min = broker.configs.topic_long(&image, topic, "min.insync.replicas");
+        let min = safety.cluster.configs.topic_long(&image, topic, "min.insync.replicas");
         partition.effective_min_isr(usize::try_from(min).unwrap_or(1))
     });
-    Ok(RestartAnswer::of(verdict, brokers, broker.config.node_id))
+    Ok(RestartAnswer::of(verdict, brokers, safety.cluster.node_id))
 }
 
 pub(super) async fn replicas(
-    broker: &Broker,
+    safety: &Safety,
     brokers: &[i32],
 ) -> Result<ReplicasAnswer, NotActive> {
-    confirm(broker).await?;
-    let survey = survey::gather(broker).await;
-    let image = broker.image();
+    confirm(safety).await?;
+    let survey = survey::gather(safety).await;
+    let image = safety.cluster.image();
     let blocked = evacuate(&image, &survey, brokers, 0).blocked;
     Ok(ReplicasAnswer::of(remaining(&image, &survey.sizes, brokers), blocked))
 }
@@ -72,15 +71,15 @@ pub(super) async fn spread_aside(
     planning.await.map_err(|_| NotActive(None))
 }
 
-pub(super) async fn proposal(broker: &Broker) -> Result<ProposalAnswer, NotActive> {
-    confirm(broker).await?;
-    let survey = Arc::new(survey::gather(broker).await);
-    let image = broker.image();
+pub(super) async fn proposal(safety: &Safety) -> Result<ProposalAnswer, NotActive> {
+    confirm(safety).await?;
+    let survey = Arc::new(survey::gather(safety).await);
+    let image = safety.cluster.image();
     let plan = spread_aside(&image, &survey, MAX_PROPOSED).await?;
     Ok(ProposalAnswer::of(plan, &image, under_way(&image), notes(&survey)))
 }
 
-pub(super) async fn quorum(broker: &Broker) -> Result<QuorumAnswer, NotActive> {
-    let status = confirm(broker).await?;
-    Ok(QuorumAnswer::of(&status, broker.clock.monotonic_ms()))
+pub(super) async fn quorum(safety: &Safety) -> Result<QuorumAnswer, NotActive> {
+    let status = confirm(safety).await?;
+    Ok(QuorumAnswer::of(&status, safety.cluster.clock.monotonic_ms()))
 }

@@ -12,8 +12,8 @@ use protocol::messages::{
 use quorum::MetadataImage;
 use quorum::balance::{Rate, Report, Survey};
 
-use crate::api::{describe_log_dirs, partition_traffic};
-use crate::context::Broker;
+use super::Safety;
+use crate::partition::reports;
 use crate::peers::Channel;
 
 const LOG_DIRS_VERSION: i16 = 4;
@@ -23,19 +23,19 @@ const TRAFFIC_VERSION: i16 = 0;
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// What all brokers say.
-pub(super) async fn gather(broker: &Broker) -> Survey {
-    gather_with_unanswered(broker).await.0
+pub(super) async fn gather(safety: &Safety) -> Survey {
+    gather_with_unanswered(safety).await.0
 }
 
 /// What all brokers say, and the ids of those that have not described their log directories.
-pub(super) async fn gather_with_unanswered(broker: &Broker) -> (Survey, Vec<i32>) {
-    let image = broker.image();
+pub(super) async fn gather_with_unanswered(safety: &Safety) -> (Survey, Vec<i32>) {
+    let image = safety.cluster.image();
     let ids: HashSet<i32> = image
         .brokers()
         .map(|b| b.id)
-        .chain(broker.roles.broker.then_some(broker.config.node_id))
+        .chain(safety.cluster.roles.broker.then_some(safety.cluster.node_id))
         .collect();
-    let answers = join_all(ids.into_iter().map(async |id| (id, ask(broker, id).await))).await;
+    let answers = join_all(ids.into_iter().map(async |id| (id, ask(safety, id).await))).await;
     let unanswered = answers.iter().filter(|(_, (dirs, _))| dirs.is_none());
     let unanswered = unanswered.map(|(id, _)| *id).collect();
     let reports =
@@ -44,17 +44,17 @@ pub(super) async fn gather_with_unanswered(broker: &Broker) -> (Survey, Vec<i32>
 }
 
 async fn ask(
-    broker: &Broker,
+    safety: &Safety,
     id: i32,
 ) -> (Option<DescribeLogDirsResponse>, Option<PartitionTrafficResponse>) {
     let dirs = DescribeLogDirsRequest { topics: None };
-    let traffic = PartitionTrafficRequest { cluster_id: broker.cluster_id.clone() };
-    if id == broker.config.node_id {
+    let traffic = PartitionTrafficRequest { cluster_id: safety.cluster.id.clone() };
+    if id == safety.cluster.node_id {
         let (dirs, traffic) =
-            (describe_log_dirs::describe(broker, &dirs), partition_traffic::measured(broker));
+            (reports::log_dirs(&safety.partitions, &dirs), reports::traffic(&safety.partitions));
         return (Some(dirs), Some(traffic));
     }
-    let peers = &broker.peers;
+    let peers = &safety.cluster.peers;
     let (dirs, traffic) = tokio::join!(
         peers.call(id, Channel::Control, LOG_DIRS_VERSION, &dirs, TIMEOUT),
         peers.call(id, Channel::Traffic, TRAFFIC_VERSION, &traffic, TIMEOUT),

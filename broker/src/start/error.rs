@@ -6,11 +6,11 @@ use quorum::identity::IdentityError;
 use quorum::node::OpenError;
 use storage::{DiskError, LogDirError};
 
-use crate::cluster::roles::RolesError;
-use crate::cluster::voters::VotersError;
 use crate::config::PropertiesError;
-use crate::listener::ListenError;
+use crate::listener::{self, ListenError};
 use crate::partition::NotesError;
+use crate::roles::RolesError;
+use crate::voters::VotersError;
 
 /// Why a broker could not be started.
 #[derive(Debug, thiserror::Error)]
@@ -83,6 +83,15 @@ impl From<NotesError> for StartError {
         match error {
             NotesError::Disk(error) => Self::Disk(error),
             NotesError::Malformed { .. } => Self::Failed(error.to_string()),
+        }
+    }
+}
+
+impl From<listener::OpenError> for StartError {
+    fn from(error: listener::OpenError) -> Self {
+        match error {
+            listener::OpenError::Properties(error) => error.into(),
+            listener::OpenError::Listen(error) => error.into(),
         }
     }
 }

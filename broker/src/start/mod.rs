@@ -9,6 +9,7 @@ mod copies;
 mod directories;
 mod error;
 mod folder;
+mod handle;
 mod open;
 mod settings;
 
@@ -18,28 +19,28 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-pub use error::StartError;
-
 use crate::admin::{self, Readiness};
 use crate::authorization;
 use crate::broker_config::BrokerConfig;
 use crate::cluster::founding::Beginning;
 use crate::cluster::isr::IsrToController;
-use crate::cluster::voters::StaticVoters;
-use crate::cluster::{Lifecycle, Roles, bootstrap, duties, watchdog};
+use crate::cluster::{bootstrap, duties, watchdog};
 use crate::compaction;
 use crate::config::{Configs, PropertiesError};
 use crate::context::Broker;
 use crate::descriptors;
-use crate::handle::BrokerHandle;
-use crate::housekeeping;
+use crate::housekeeping::{self, Maintenance};
 use crate::listener;
 use crate::login::{self, Logins};
 use crate::metrics::Metrics;
 use crate::replication::{Replication, ReplicationSettings};
-
+use crate::roles::Roles;
+use crate::voters::StaticVoters;
 use open::Parts;
 use settings::{check_links, limits, peer_settings, show_arguments};
+
+pub use error::StartError;
+pub use handle::BrokerHandle;
 
 impl Broker {
     /// Starts a broker: when this returns, it answers.
@@ -134,10 +135,17 @@ impl Broker {
             }
         };
         let limits = limits(&broker.configs, &broker.metrics.network);
-        listener::serve(&broker, sockets, &limits, (&tasks, &shutdown));
+        listener::serve(
+            &broker,
+            &broker.listeners,
+            &broker.metrics,
+            sockets,
+            &limits,
+            (&tasks, &shutdown),
+        );
         let leaving = CancellationToken::new();
         if roles.broker {
-            tasks.spawn(Lifecycle::run(Arc::clone(&broker), leaving.clone(), shutdown.clone()));
+            tasks.spawn(Arc::clone(&broker.lifecycle).run(leaving.clone(), shutdown.clone()));
             replication(&broker).start(&tasks, &shutdown);
         } else {
             broker.lifecycle.begin_as_controller();
@@ -146,14 +154,14 @@ impl Broker {
             let search = bootstrap::Search {
                 servers,
                 settings,
-                quorum: broker.quorum.clone(),
-                peers: Arc::clone(&broker.controllers),
+                quorum: broker.cluster.quorum.clone(),
+                peers: Arc::clone(&broker.cluster.controllers),
             };
             tasks.spawn(search.run(shutdown.clone()));
         }
-        tasks.spawn(watchdog::run(Arc::clone(&broker), shutdown.clone()));
-        tasks.spawn(duties::run(Arc::clone(&broker), shutdown.clone()));
-        tasks.spawn(login::duties::run(Arc::clone(&broker), shutdown.clone()));
+        tasks.spawn(watchdog::run(Arc::clone(&broker.cluster), shutdown.clone()));
+        tasks.spawn(duties::run(Arc::clone(&broker.cluster), shutdown.clone()));
+        tasks.spawn(login::duties::run(Arc::clone(&broker.authenticator), shutdown.clone()));
         tasks.spawn(serve_when_ready(Arc::clone(&broker), readiness, shutdown.clone()));
         let handle =
             BrokerHandle { broker, addr, admin_addr, leaving, shutdown, tasks, threads, failure };
@@ -167,15 +175,15 @@ impl Broker {
 
 fn replication(broker: &Arc<Broker>) -> Replication {
     Replication {
-        node_id: broker.config.node_id,
+        node_id: broker.cluster.node_id,
         partitions: Arc::clone(&broker.partitions),
         image: Arc::clone(&broker.image),
-        peers: Arc::clone(&broker.peers),
+        peers: Arc::clone(&broker.cluster.peers),
         clock: Arc::clone(&broker.clock),
-        epoch: Arc::clone(&broker.broker_epoch),
+        epoch: Arc::clone(&broker.cluster.broker_epoch),
         configs: Arc::clone(&broker.configs),
         settings: ReplicationSettings::of(&broker.configs),
-        changes: Arc::new(IsrToController(Arc::clone(broker))),
+        changes: Arc::new(IsrToController(Arc::clone(&broker.cluster))),
     }
 }
 
@@ -189,15 +197,29 @@ async fn serve_when_ready(
         () = broker.lifecycle.serving() => {}
         () = shutdown.cancelled() => return,
     }
-    shutdown.run_until_cancelled(authorization::catch_up(&broker)).await;
-    if !broker.roles.broker {
+    let has_sasl = broker.authenticator.logins.are_used();
+    let caught_up = authorization::catch_up(
+        &broker.authorization,
+        &broker.cluster,
+        &broker.lifecycle,
+        has_sasl,
+    );
+    shutdown.run_until_cancelled(caught_up).await;
+    if !broker.cluster.roles.broker {
         // It has no logs and no groups; it is there when it knows who leads the quorum.
-        shutdown.run_until_cancelled(broker.quorum.wait_for_leader()).await;
+        shutdown.run_until_cancelled(broker.cluster.quorum.wait_for_leader()).await;
         return readiness.recovered(&broker);
     }
     broker.groups.start();
     broker.transactions.start();
     readiness.recovered(&broker);
-    let compacting = compaction::run(Arc::clone(&broker), shutdown.clone());
-    tokio::join!(housekeeping::run(broker, shutdown), compacting);
+    let logs = Arc::new(Maintenance {
+        partitions: Arc::clone(&broker.partitions),
+        configs: Arc::clone(&broker.configs),
+        image: Arc::clone(&broker.image),
+        clock: Arc::clone(&broker.clock),
+        metrics: Arc::clone(&broker.metrics),
+    });
+    let compacting = compaction::run(Arc::clone(&logs), shutdown.clone());
+    tokio::join!(housekeeping::run(logs, shutdown), compacting);
 }

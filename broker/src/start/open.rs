@@ -16,8 +16,8 @@ use super::StartError;
 use super::directories::{self, Opener};
 use super::error::FoundingError;
 use super::folder::{reserve, take_folder};
+use super::handle::Threads;
 use super::settings::{controller_settings, millis, peer_settings, quorum_timing};
-use crate::api::fetch::Sessions;
 use crate::authorization::Authorization;
 use crate::broker_config::BrokerConfig;
 use crate::broker_epoch::BrokerEpoch;
@@ -27,27 +27,27 @@ use crate::cluster::lifecycle::Registration;
 use crate::cluster::messages::Messenger;
 use crate::cluster::metadata::{MetadataApplier, NewestImage};
 use crate::cluster::quorum_thread::QuorumThread;
-use crate::cluster::roles::RolesError;
-use crate::cluster::voters::StaticVoters;
-use crate::cluster::{Lifecycle, QuorumHandle, Roles};
+use crate::cluster::{Cluster, ControllerHandle, Lifecycle, QuorumHandle};
 use crate::config::{Configs, TableSchema};
 use crate::context::Broker;
-use crate::controller::ControllerHandle;
 use crate::descriptors;
 use crate::entropy::SystemEntropy;
+use crate::fetch_sessions::cache::Sessions;
 use crate::group::GroupCoordinator;
-use crate::handle::Threads;
 use crate::image_cell::ImageCell;
 use crate::internal_topics::log::CoordinatorLog;
 use crate::listener::Listeners;
-use crate::login::Logins;
+use crate::login::{Authenticator, Logins};
 use crate::metrics::Metrics;
 use crate::partition::{Directories, Directory, LogDirGate, Partitions, Probe};
 use crate::peers::Peers;
 use crate::producer_ids::ProducerIds;
 use crate::quotas::Usage;
 use crate::replication::reads_near;
+use crate::roles::{Roles, RolesError};
+use crate::safety::Safety;
 use crate::transactions::{OtherNodes, TransactionCoordinator};
+use crate::voters::StaticVoters;
 
 /// What the blocking half of the start needs.
 pub(super) struct Parts {
@@ -127,52 +127,94 @@ impl Parts {
             failed: Arc::clone(&self.failed),
         };
         let metadata = applier.start().map_err(StartError::Thread)?;
-        let groups = GroupCoordinator::new(
-            self.config.node_id,
-            &self.configs,
-            Arc::clone(&partitions) as Arc<dyn CoordinatorLog>,
-            Arc::clone(&clock),
-            Arc::clone(&image),
-            Arc::clone(&self.metrics),
-            self.background.clone(),
-        );
-        let broker_epoch = BrokerEpoch::unregistered();
-        let lifecycle = self.lifecycle(&identity, &newest, &broker_epoch, previous);
-        let reads_near = reads_near(&self.configs, &image.load());
-        let broker = Arc::new_cyclic(|broker| Broker {
-            transactions: TransactionCoordinator::new(
-                self.config.node_id,
-                &self.configs,
-                Arc::clone(&partitions) as Arc<dyn CoordinatorLog>,
-                Arc::clone(&clock),
-                (Arc::clone(&image), Arc::clone(&self.metrics)),
-                Box::new(OtherNodes(Weak::clone(broker))),
-                self.background.clone(),
-            ),
-            controller: ControllerHandle::new(quorum.clone(), Arc::clone(&image)),
-            authorization: Authorization::of(&self.configs),
-            producer_ids: ProducerIds::default(),
-            groups,
-            usage: Usage::new(&self.configs),
-            config: self.config,
-            configs: self.configs,
-            cluster_id,
-            roles: self.roles,
-            logins: self.logins,
-            image,
-            partitions,
-            quorum,
-            lifecycle,
-            listeners: self.listeners,
-            peers,
-            controllers,
-            broker_epoch,
-            sessions: Sessions::default(),
-            reads_near,
-            clock,
-            metrics: self.metrics,
+        let broker = Arc::new_cyclic(|broker| {
+            let cluster = Arc::new(Cluster {
+                node_id: self.config.node_id,
+                listen_ip: self.config.listen.ip(),
+                id: cluster_id,
+                roles: self.roles,
+                configs: Arc::clone(&self.configs),
+                controller: ControllerHandle::new(quorum.clone(), Arc::clone(&image)),
+                image,
+                clock,
+                quorum,
+                peers,
+                controllers,
+                broker_epoch: BrokerEpoch::unregistered(),
+                loopback: Weak::<Broker>::clone(broker),
+            });
+            let lifecycle = self.lifecycle(&identity, &newest, &cluster, &partitions, previous);
+            self.assemble(cluster, partitions, Arc::new(lifecycle))
         });
         Ok((broker, Threads { newest, metadata }))
+    }
+
+    /// Creates the services that depend on the cluster and the partitions.
+    fn assemble(
+        self,
+        cluster: Arc<Cluster>,
+        partitions: Arc<Partitions>,
+        lifecycle: Arc<Lifecycle>,
+    ) -> Broker {
+        let Self { configs, listeners, logins, metrics, background, .. } = self;
+        let (image, clock) = (Arc::clone(&cluster.image), Arc::clone(&cluster.clock));
+        let authorization = Arc::new(Authorization::of(&configs, Arc::clone(&image)));
+        let authenticator = Arc::new(Authenticator {
+            logins,
+            cluster: Arc::clone(&cluster),
+            authorization: Arc::clone(&authorization),
+            lifecycle: Arc::clone(&lifecycle),
+            metrics: Arc::clone(&metrics),
+        });
+        let producer_ids = Arc::new(ProducerIds::default());
+        let others =
+            OtherNodes { cluster: Arc::clone(&cluster), producer_ids: Arc::clone(&producer_ids) };
+        Broker {
+            groups: GroupCoordinator::new(
+                cluster.node_id,
+                &configs,
+                Arc::clone(&partitions) as Arc<dyn CoordinatorLog>,
+                Arc::clone(&clock),
+                Arc::clone(&image),
+                Arc::clone(&metrics),
+                background.clone(),
+            ),
+            transactions: TransactionCoordinator::new(
+                cluster.node_id,
+                &configs,
+                Arc::clone(&partitions) as Arc<dyn CoordinatorLog>,
+                Arc::clone(&clock),
+                (Arc::clone(&image), Arc::clone(&metrics)),
+                Box::new(others),
+                background,
+            ),
+            usage: Arc::new(Usage::new(
+                &configs,
+                Arc::clone(&image),
+                Arc::clone(&authorization),
+                Arc::clone(&clock),
+                Arc::clone(&metrics),
+            )),
+            safety: Arc::new(Safety {
+                cluster: Arc::clone(&cluster),
+                partitions: Arc::clone(&partitions),
+                listeners: Arc::clone(&listeners),
+                authenticator: Arc::clone(&authenticator),
+            }),
+            sessions: Sessions::default(),
+            reads_near: reads_near(&configs, &image.load()),
+            cluster,
+            configs,
+            authorization,
+            authenticator,
+            image,
+            partitions,
+            lifecycle,
+            listeners,
+            producer_ids,
+            clock,
+            metrics,
+        }
     }
 
     fn identity(&self, disk: &dyn Disk, log_dir: &LogDir) -> Result<Identity, StartError> {
@@ -293,7 +335,8 @@ impl Parts {
         &self,
         identity: &Identity,
         newest: &Arc<NewestImage>,
-        broker_epoch: &Arc<BrokerEpoch>,
+        cluster: &Arc<Cluster>,
+        partitions: &Arc<Partitions>,
         previous_broker_epoch: i64,
     ) -> Lifecycle {
         let rack = Some(self.configs.static_text("broker.rack")).filter(|rack| !rack.is_empty());
@@ -304,6 +347,13 @@ impl Parts {
             previous_broker_epoch,
         };
         let interval = millis(&self.configs, "broker.heartbeat.interval.ms");
-        Lifecycle::new(registration, Arc::clone(newest), Arc::clone(broker_epoch), interval)
+        Lifecycle::new(
+            registration,
+            Arc::clone(newest),
+            Arc::clone(cluster),
+            Arc::clone(&self.listeners),
+            Arc::clone(partitions),
+            interval,
+        )
     }
 }

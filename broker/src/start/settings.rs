@@ -8,11 +8,12 @@ use quorum::controller::ControllerSettings;
 use quorum::raft::Timing;
 
 use crate::broker_config::BrokerConfig;
-use crate::cluster::Roles;
 use crate::config::{Configs, PropertiesError};
-use crate::connection::{Budget, ConnectionMetrics, Limits};
+use crate::connection::{Budget, Limits};
 use crate::listener::Listeners;
+use crate::metrics::connection::ConnectionMetrics;
 use crate::peers::{LinkSecurity, PeerSettings};
+use crate::roles::Roles;
 
 /// Longest wait for a connection to another node, where `socket.connection.setup.timeout.ms` is not set.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);

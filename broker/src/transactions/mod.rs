@@ -31,6 +31,6 @@ mod verify;
 mod write;
 
 pub(crate) use coordinator::TransactionCoordinator;
-pub(crate) use features::{OFF, are_off};
+pub(crate) use features::{OFF, TRANSACTIONS_MIN_ISR, are_off, transactions_min_isr};
 pub(crate) use others::OtherNodes;
 pub(crate) use verify::{Writer, verify};

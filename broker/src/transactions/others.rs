@@ -1,16 +1,16 @@
 //! What the coordinator needs of other nodes.
 
 use std::fmt::Debug;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use protocol::messages::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use protocol::{ErrorCode, Request};
 
-use crate::context::Broker;
-use crate::dispatch;
+use crate::cluster::Cluster;
 use crate::peers::Channel;
+use crate::producer_ids::ProducerIds;
 
 /// In this version markers say by which version their transaction has ended.
 const MARKERS_VERSION: i16 = 2;
@@ -30,14 +30,14 @@ pub(crate) trait Others: Send + Sync + Debug {
 
 /// The nodes of this broker's cluster.
 #[derive(Debug)]
-pub(crate) struct OtherNodes(pub(crate) Weak<Broker>);
+pub(crate) struct OtherNodes {
+    pub(crate) cluster: Arc<Cluster>,
+    pub(crate) producer_ids: Arc<ProducerIds>,
+}
 
 impl Others for OtherNodes {
     fn producer_id(&self) -> BoxFuture<'_, Result<i64, ErrorCode>> {
-        Box::pin(async {
-            let broker = self.0.upgrade().ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
-            broker.producer_ids.next(&broker).await
-        })
+        Box::pin(self.producer_ids.next(&self.cluster))
     }
 
     fn write_markers(
@@ -46,24 +46,23 @@ impl Others for OtherNodes {
         request: WriteTxnMarkersRequest,
     ) -> BoxFuture<'_, Option<WriteTxnMarkersResponse>> {
         Box::pin(async move {
-            let broker = self.0.upgrade()?;
-            ask(&broker, leader, Channel::Markers, MARKERS_VERSION, &request).await
+            ask(&self.cluster, leader, Channel::Markers, MARKERS_VERSION, &request).await
         })
     }
 }
 
 /// Asks a broker, without the network if it is this one. `None`: it has not answered, or is out of service.
 pub(super) async fn ask<R: Request>(
-    broker: &Arc<Broker>,
+    cluster: &Cluster,
     node: i32,
     channel: Channel,
     version: i16,
     request: &R,
 ) -> Option<R::Response> {
-    let timeout_ms = u64::try_from(broker.configs.static_long("request.timeout.ms")).unwrap_or(0);
+    let timeout_ms = u64::try_from(cluster.configs.static_long("request.timeout.ms")).unwrap_or(0);
     let timeout = Duration::from_millis(timeout_ms);
-    if node == broker.config.node_id {
-        let answer = dispatch::answer_here(broker, version, request);
+    if node == cluster.node_id {
+        let answer = cluster.answer_here(version, request);
         let answer = tokio::time::timeout(timeout, answer).await.ok()?;
         return answer.inspect_err(|error| tracing::warn!(%error, "{} failed", R::NAME)).ok();
     }
@@ -71,8 +70,8 @@ pub(super) async fn ask<R: Request>(
     let is_out = |image: &quorum::MetadataImage| image.broker(node).is_none_or(|of| of.fenced);
     tokio::select! {
         biased;
-        () = broker.image.wait_for(is_out) => None,
-        answer = broker.peers.call(node, channel, version, request, timeout) => answer
+        () = cluster.image.wait_for(is_out) => None,
+        answer = cluster.peers.call(node, channel, version, request, timeout) => answer
             .inspect_err(|error| tracing::debug!(node, %error, "{} was not answered", R::NAME))
             .ok(),
     }

@@ -15,9 +15,11 @@ use tokio::sync::oneshot;
 use transactions::record::by_topic;
 use transactions::{TRANSACTIONS_TOPIC, TopicPartition};
 
+use super::TransactionCoordinator;
 use super::asking::{Codes, Patience, ask_until_valid};
+use super::coordinator::Inner;
 use super::others::ask;
-use crate::context::Broker;
+use crate::cluster::Cluster;
 use crate::peers::Channel;
 
 const VERSION: i16 = 5;
@@ -46,16 +48,17 @@ pub(crate) struct Writer<'a> {
 /// `begin` begins the verification where there has to be one, and returns it with the partitions that the coordinator is to be asked for.
 /// It is called before each question and after each answer.
 pub(crate) async fn verify<V: PartialEq>(
-    broker: &Arc<Broker>,
+    transactions: &TransactionCoordinator,
+    cluster: &Arc<Cluster>,
     writer: Writer<'_>,
     begin: impl Fn() -> (V, Vec<TopicPartition>),
 ) -> (V, Codes) {
     let enabled = "transaction.partition.verification.enable";
-    if !writer.adds && !broker.configs.broker_bool(&broker.image(), enabled) {
+    if !writer.adds && !cluster.configs.broker_bool(&cluster.image(), enabled) {
         let (begun, partitions) = begin();
         return (begun, partitions.into_iter().map(|of| (of, ErrorCode::NONE)).collect());
     }
-    let millis = |key| Duration::from_millis(broker.configs.static_long(key).unsigned_abs());
+    let millis = |key| Duration::from_millis(cluster.configs.static_long(key).unsigned_abs());
     let longest = millis("add.partitions.to.txn.retry.backoff.max.ms");
     let patience = Patience {
         pause: millis("add.partitions.to.txn.retry.backoff.ms"),
@@ -67,7 +70,8 @@ pub(crate) async fn verify<V: PartialEq>(
         },
     };
     let ask = |partitions: Vec<TopicPartition>| async move {
-        let codes = ask_coordinator(broker, writer.question(&partitions)).await?;
+        let codes =
+            ask_coordinator(&transactions.inner, cluster, writer.question(&partitions)).await?;
         let with_code = |of: TopicPartition| {
             let code = codes.get(&of).copied();
             (of, code.map_or(ErrorCode::UNKNOWN_SERVER_ERROR, for_producer))
@@ -103,15 +107,15 @@ fn for_producer(code: ErrorCode) -> ErrorCode {
 }
 
 async fn ask_coordinator(
-    broker: &Arc<Broker>,
+    inner: &Arc<Inner>,
+    cluster: &Arc<Cluster>,
     transaction: AddPartitionsToTxnTransaction,
 ) -> Result<Codes, ErrorCode> {
-    let coordinator = coordinator(&broker.image(), &transaction.transactional_id)
+    let coordinator = coordinator(&cluster.image(), &transaction.transactional_id)
         .ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
     let (who, answer) = oneshot::channel();
-    let inner = &broker.transactions.inner;
     if inner.verifications.add(coordinator, Verification { transaction, who }) {
-        inner.spawn(ask_waiting(Arc::clone(broker), coordinator));
+        inner.spawn(ask_waiting(Arc::clone(inner), Arc::clone(cluster), coordinator));
     }
     answer.await.ok().flatten().ok_or(ErrorCode::NETWORK_EXCEPTION)
 }
@@ -123,9 +127,9 @@ fn coordinator(image: &MetadataImage, transactional_id: &str) -> Option<i32> {
 }
 
 /// One request after another, until nobody waits for this coordinator.
-async fn ask_waiting(broker: Arc<Broker>, coordinator: i32) {
+async fn ask_waiting(inner: Arc<Inner>, cluster: Arc<Cluster>, coordinator: i32) {
     loop {
-        let lanes = &broker.transactions.inner.verifications;
+        let lanes = &inner.verifications;
         let batch = lanes.next(coordinator, |Verification { transaction, .. }| {
             let partitions = transaction.topics.iter().map(|topic| topic.partitions.len()).sum();
             (transaction.transactional_id.clone(), partitions)
@@ -141,7 +145,7 @@ async fn ask_waiting(broker: Arc<Broker>, coordinator: i32) {
             })
             .unzip();
         let request = AddPartitionsToTxnRequest { transactions, ..Default::default() };
-        let answer = ask(&broker, coordinator, Channel::Verification, VERSION, &request).await;
+        let answer = ask(&cluster, coordinator, Channel::Verification, VERSION, &request).await;
         let mut answers = by_id(answer);
         for (id, who) in waiting {
             // Whoever asked may have gone.

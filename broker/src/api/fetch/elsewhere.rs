@@ -5,8 +5,8 @@ use protocol::messages::FetchResponse;
 use protocol::messages::fetch_request::FetchPartition;
 use protocol::messages::fetch_response::{LeaderIdAndEpoch, NodeEndpoint, PartitionData};
 
-use super::super::leader_hint::{self, Hints};
 use super::Fetch;
+use crate::api::leader_hint::{self, Hints};
 use crate::partition::{Partition, Reader};
 use crate::replication::preferred_replica;
 
@@ -48,7 +48,7 @@ impl Fetch {
         }
         let rack = &self.request.rack_id;
         let image = self.broker.image();
-        preferred_replica(&image, self.broker.config.node_id, rack, || {
+        preferred_replica(&image, self.broker.cluster.node_id, rack, || {
             partition.read_replicas(wanted.fetch_offset)
         })
     }

@@ -3,9 +3,10 @@
 use protocol::messages::{FetchRequest, FetchResponse};
 use replica::Registration;
 
-use super::{Fetch, RACK_VERSION, READ_COMMITTED, part};
-use crate::context::{Broker, RequestContext};
-use crate::partition::Reader;
+use super::{Fetch, RACK_VERSION, READ_COMMITTED};
+use crate::context::Broker;
+use crate::partition::{Reader, part};
+use crate::session::RequestContext;
 
 /// Who asks, and what the metadata knows of it.
 pub(super) fn reader(broker: &Broker, ctx: &RequestContext, request: &FetchRequest) -> Reader {

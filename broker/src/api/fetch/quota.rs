@@ -5,19 +5,20 @@ use std::time::Duration;
 
 use security::quota::Kind;
 
-use crate::context::{Broker, RequestContext};
+use crate::context::Broker;
 use crate::quotas::quota_of;
+use crate::session::RequestContext;
 
 /// The most bytes that the client's quota can let through at once.
 pub(super) fn max_bytes(broker: &Broker, ctx: &RequestContext) -> i32 {
-    let quota = quota_of(broker, broker.image().quotas().all(), ctx, Kind::Fetch);
+    let quota = quota_of(&broker.usage, broker.image().quotas().all(), ctx, Kind::Fetch);
     quota.map_or(i32::MAX, |quota| broker.usage.fetch_max_bytes(quota))
 }
 
 /// Counts bytes of records that are about to be sent, or gives the time for which the client is throttled instead.
 pub(super) fn take(broker: &Broker, ctx: &RequestContext, bytes: usize) -> Result<(), u64> {
     let (image, now_ms) = (broker.image(), broker.clock.monotonic_ms());
-    let quota = |kind| quota_of(broker, image.quotas().all(), ctx, kind);
+    let quota = |kind| quota_of(&broker.usage, image.quotas().all(), ctx, kind);
     match quota(Kind::Request).map(|quota| broker.usage.work(quota, Duration::ZERO, now_ms)) {
         None | Some(0) => {}
         Some(delay_ms) => return Err(delay_ms),

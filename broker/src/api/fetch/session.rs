@@ -9,12 +9,8 @@
 //! full fetch is answered at once, and the state of the follower's replicas is taken from it only when its session goes on: that
 //! of a dropped fetch never does.
 //!
-//! * [`cache`]: all sessions of a broker, and which one a request belongs to.
-//! * [`entries`]: what a session knows of its partitions.
 //! * [`round`]: one pass over what a fetch looks at.
 
-mod cache;
-mod entries;
 mod round;
 
 use std::sync::Arc;
@@ -27,23 +23,14 @@ use protocol::{Segment, Uuid};
 use replica::{Noted, ServeError};
 use tokio::time::Instant;
 
-use super::{Fetch, MAX_WAIT_MS, encode_response, part};
-use crate::connection::{CloseReason, Reply};
-use crate::context::{Broker, RequestContext};
-use crate::partition::{PartitionRead, Reader};
-
-pub(crate) use cache::Sessions;
-
-use cache::Session;
+use super::{Fetch, MAX_WAIT_MS, encode_response};
+use crate::connection::Reply;
+use crate::context::Broker;
+use crate::fetch_sessions::cache::Session;
+use crate::fetch_sessions::{FIRST_EPOCH, following};
+use crate::partition::{PartitionRead, Reader, part};
+use crate::session::{CloseReason, RequestContext};
 use round::Round;
-
-/// Begins a session.
-pub(super) const FIRST_EPOCH: i32 = 0;
-
-/// Counts from 1 on again after the largest number.
-fn following(number: i32) -> i32 {
-    number.checked_add(1).unwrap_or(1)
-}
 
 /// One fetch of a session.
 struct SessionFetch {

@@ -11,9 +11,10 @@ use protocol::records::BatchHeader;
 use protocol::{ErrorCode, Str};
 
 use super::{append, find};
-use crate::connection::{CloseReason, Reply};
-use crate::context::{Broker, RequestContext};
+use crate::connection::Reply;
+use crate::context::Broker;
 use crate::partition::Verification;
+use crate::session::{CloseReason, RequestContext};
 use crate::transactions::{Writer, verify};
 
 /// First version whose producers know TRANSACTION_ABORTABLE.
@@ -65,12 +66,13 @@ async fn verified(
     let transactional_id = &request.transactional_id.clone().unwrap_or_default();
     let adds = ctx.api_version >= ADDS_VERSION;
     let writer = Writer { transactional_id, producer_id, producer_epoch, adds };
-    let ((mut shown, asked), answers) = verify(broker, writer, || {
-        let (shown, First { partitions, .. }) = begin(broker, ctx, request);
-        let names = partitions.iter().map(|(_, name)| name.clone()).collect();
-        ((shown, partitions), names)
-    })
-    .await;
+    let ((mut shown, asked), answers) =
+        verify(&broker.transactions, &broker.cluster, writer, || {
+            let (shown, First { partitions, .. }) = begin(broker, ctx, request);
+            let names = partitions.iter().map(|(_, name)| name.clone()).collect();
+            ((shown, partitions), names)
+        })
+        .await;
     for (place, partition) in asked {
         let answer = answers.get(&partition).copied().unwrap_or(ErrorCode::NOT_COORDINATOR);
         if answer != ErrorCode::NONE {

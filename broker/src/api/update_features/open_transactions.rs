@@ -2,7 +2,6 @@
 //! what is open, also where it is aborted later.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -12,8 +11,9 @@ use quorum::controller::UpdateFeatures;
 use transactions::TRANSACTIONS_TOPIC;
 use transactions::transaction::State;
 
-use crate::context::Broker;
+use crate::cluster::Cluster;
 use crate::peers::Channel;
+use crate::transactions::TransactionCoordinator;
 
 const VERSION: i16 = 1;
 /// Less than a broker waits for the controller's answer.
@@ -23,8 +23,12 @@ const MAX_NAMED: usize = 5;
 
 /// Why transactions cannot be turned off yet: some are open, or a coordinator does not say. One that begins after this answer is aborted
 /// by its coordinator as soon as that knows that they are off.
-pub(super) async fn refusal(broker: &Arc<Broker>, command: &UpdateFeatures) -> Option<String> {
-    let image = broker.image();
+pub(super) async fn refusal(
+    cluster: &Cluster,
+    transactions: &TransactionCoordinator,
+    command: &UpdateFeatures,
+) -> Option<String> {
+    let image = cluster.image();
     let turns_off = command.turns_transactions_off(&image);
     let topic = image.topic(TRANSACTIONS_TOPIC).filter(|_| turns_off)?;
     let is_up = |id: i32| image.broker(id).is_some_and(|leader| !leader.fenced);
@@ -34,7 +38,8 @@ pub(super) async fn refusal(broker: &Arc<Broker>, command: &UpdateFeatures) -> O
         ));
     }
     let leaders: BTreeSet<i32> = topic.iter().map(|(_, partition)| partition.leader).collect();
-    let answers = join_all(leaders.into_iter().map(|leader| open_at(broker, leader))).await;
+    let answers =
+        join_all(leaders.into_iter().map(|leader| open_at(cluster, transactions, leader))).await;
     match answers.into_iter().collect::<Result<Vec<_>, String>>() {
         Ok(open) => described(open.concat()),
         Err(why) => Some(why),
@@ -42,7 +47,11 @@ pub(super) async fn refusal(broker: &Arc<Broker>, command: &UpdateFeatures) -> O
 }
 
 /// The transactional ids whose transactions are open, among those that a broker coordinates.
-async fn open_at(broker: &Broker, node: i32) -> Result<Vec<Str>, String> {
+async fn open_at(
+    cluster: &Cluster,
+    transactions: &TransactionCoordinator,
+    node: i32,
+) -> Result<Vec<Str>, String> {
     let states = (0..).map_while(State::from_id).filter(|state| !state.is_idle());
     let request = ListTransactionsRequest {
         state_filters: states.map(|state| state.name().into()).collect(),
@@ -50,10 +59,10 @@ async fn open_at(broker: &Broker, node: i32) -> Result<Vec<Str>, String> {
     };
     let unknown =
         |why: String| format!("broker {node} does not say which transactions are open: {why}");
-    let listed = if node == broker.config.node_id {
-        broker.transactions.list(&request, |_| true)
+    let listed = if node == cluster.node_id {
+        transactions.list(&request, |_| true)
     } else {
-        let answer = broker.peers.call(node, Channel::Control, VERSION, &request, ASK_TIMEOUT);
+        let answer = cluster.peers.call(node, Channel::Control, VERSION, &request, ASK_TIMEOUT);
         let answer = answer.await.map_err(|error| unknown(error.to_string()))?;
         ErrorCode(answer.error_code).ok().map(|()| answer.transaction_states)
     };

@@ -9,7 +9,7 @@ use protocol::Str;
 use protocol::messages::ApiVersionsRequest;
 use quorum::controller::FeatureUpdate;
 
-use crate::context::Broker;
+use crate::cluster::Cluster;
 use crate::peers::{Channel, PeerError};
 
 /// The version of ApiVersions whose answer has features that may be off.
@@ -21,27 +21,26 @@ const ASK_TIMEOUT: Duration = Duration::from_secs(3);
 ///
 /// A broker that has registered with a controller of this version has said it then; the others are asked now. One that is away and does not
 /// vote is passed over: should it come back without support for the level, it is refused.
-pub(super) async fn missing(broker: &Arc<Broker>, updates: &[FeatureUpdate]) -> Option<String> {
-    let image = broker.image();
+pub(super) async fn missing(cluster: &Cluster, updates: &[FeatureUpdate]) -> Option<String> {
+    let image = cluster.image();
     let raised: Vec<&FeatureUpdate> =
         updates.iter().filter(|update| update.level > image.feature_level(&update.name)).collect();
     if raised.is_empty() {
         return None;
     }
-    let voters = broker.quorum.status().await.map(|status| status.voters).unwrap_or_default();
+    let voters = cluster.quorum.status().await.map(|status| status.voters).unwrap_or_default();
     let voters = voters.iter().map(|voter| voter.id);
     let there = image.brokers().filter(|of| !of.fenced).map(|of| of.id);
-    let others: BTreeSet<i32> =
-        there.chain(voters).filter(|id| *id != broker.config.node_id).collect();
-    let answers = join_all(others.into_iter().map(|node| lacking(broker, node, &raised))).await;
+    let others: BTreeSet<i32> = there.chain(voters).filter(|id| *id != cluster.node_id).collect();
+    let answers = join_all(others.into_iter().map(|node| lacking(cluster, node, &raised))).await;
     answers.into_iter().flatten().next()
 }
 
-async fn lacking(broker: &Broker, node: i32, raised: &[&FeatureUpdate]) -> Option<String> {
-    let registered = broker.image().broker(node).map(|of| Arc::clone(&of.features));
+async fn lacking(cluster: &Cluster, node: i32, raised: &[&FeatureUpdate]) -> Option<String> {
+    let registered = cluster.image().broker(node).map(|of| Arc::clone(&of.features));
     let known = match registered.filter(|features| !features.is_empty()) {
         Some(features) => features,
-        None => match ask(broker, node).await {
+        None => match ask(cluster, node).await {
             Ok(features) => Arc::new(features),
             Err(error) => {
                 return Some(format!(
@@ -57,13 +56,13 @@ async fn lacking(broker: &Broker, node: i32, raised: &[&FeatureUpdate]) -> Optio
 }
 
 /// The highest level of each feature that a node supports.
-async fn ask(broker: &Broker, node: i32) -> Result<BTreeMap<String, i16>, PeerError> {
+async fn ask(cluster: &Cluster, node: i32) -> Result<BTreeMap<String, i16>, PeerError> {
     let request = ApiVersionsRequest {
         client_software_name: Str::from("vltava"),
         client_software_version: Str::from(env!("CARGO_PKG_VERSION")),
     };
-    let is_broker = broker.image().broker(node).is_some();
-    let peers = if is_broker { &broker.peers } else { &broker.controllers };
+    let is_broker = cluster.image().broker(node).is_some();
+    let peers = if is_broker { &cluster.peers } else { &cluster.controllers };
     let asked = peers.call(node, Channel::Control, FEATURES_VERSION, &request, ASK_TIMEOUT);
     let features = asked.await?.supported_features.into_iter();
     Ok(features.map(|of| (of.name.to_string(), of.max_version)).collect())

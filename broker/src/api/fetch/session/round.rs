@@ -4,10 +4,10 @@ use protocol::messages::FetchResponse;
 use protocol::messages::fetch_response::{FetchableTopicResponse, PartitionData};
 use protocol::{ErrorCode, Segment, Uuid};
 
-use super::super::{MAX_RESPONSE_BYTES, encode_response, part};
 use super::SessionFetch;
-use crate::connection::CloseReason;
-use crate::partition::{Partition, ReadRequest, Reader};
+use crate::api::fetch::{MAX_RESPONSE_BYTES, encode_response};
+use crate::partition::{Partition, ReadRequest, Reader, part};
+use crate::session::CloseReason;
 use crate::throttle::{Allowance, Limits};
 
 /// What one pass over the list gave.

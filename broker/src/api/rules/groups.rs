@@ -5,8 +5,8 @@ use protocol::messages::*;
 use security::acl::Operation::{Describe, Read};
 use security::acl::ResourceType::{Group, Topic};
 
+use super::{Access, Verdict};
 use crate::api::streams_group_heartbeat::{check_names, topic_names};
-use crate::authorization::{Access, Verdict};
 
 pub(crate) fn join(
     access: &Access<'_>,

@@ -16,8 +16,7 @@ use security::acl::CLUSTER;
 use security::acl::Operation::Alter;
 use security::acl::ResourceType::Cluster;
 
-use super::{ClusterRequest, message};
-use crate::authorization::{Access, Verdict};
+use super::{Access, ClusterRequest, Verdict, message};
 
 pub(crate) fn elect_leaders(
     access: &Access<'_>,

@@ -2,8 +2,8 @@
 
 use thiserror::Error;
 
-use super::voters::StaticVoters;
 use crate::config::Configs;
+use crate::voters::StaticVoters;
 
 const KEY: &str = "process.roles";
 

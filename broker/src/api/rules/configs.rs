@@ -3,12 +3,11 @@
 use protocol::ErrorCode;
 use protocol::messages::describe_configs_response::DescribeConfigsResult;
 use protocol::messages::*;
-use security::acl::Operation::{AlterConfigs, DescribeConfigs};
-use security::acl::{Operation, ResourceType};
+use security::acl::Operation::{self, AlterConfigs, DescribeConfigs};
+use security::acl::ResourceType;
 
-use super::{message, take_denied};
+use super::{Access, Verdict, message, take_denied};
 use crate::api::resource::{GROUP, TOPIC};
-use crate::authorization::{Access, Verdict};
 
 /// Topics and groups have rights of their own; all other configs are the cluster's.
 fn require(access: &Access<'_>, operation: Operation, of: i8, name: &str) -> Result<(), ErrorCode> {

@@ -1,9 +1,8 @@
 //! [`Login`]: where one connection is in its login. No I/O; time is a parameter.
 
 use protocol::ApiKey;
+use security::sasl::scram::{Credential, Hash};
 use security::sasl::{Accounts, Mechanism, Proved, Refusal, ServerExchange, Step};
-
-use super::accounts::Unconfirmed;
 
 /// A client logs in again (KIP-368) at most this often.
 const MIN_RENEWAL_INTERVAL_MS: u64 = 1000;
@@ -21,7 +20,7 @@ pub(crate) struct Login {
     ends_ms: Option<u64>,
     renewed_ms: Option<u64>,
     /// Set while the login rests on metadata that may be old.
-    pub(super) unconfirmed: Option<Box<Unconfirmed>>,
+    pub(crate) unconfirmed: Option<Box<Unconfirmed>>,
 }
 
 #[derive(Debug, Default)]
@@ -36,7 +35,7 @@ enum Phase {
 
 /// How the messages of a mechanism travel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Framing {
+pub(crate) enum Framing {
     /// Each is a frame: after SaslHandshake version 0.
     Raw,
     /// In SaslAuthenticate.
@@ -45,7 +44,7 @@ pub(super) enum Framing {
 
 /// What is to be done with a frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Route {
+pub(crate) enum Route {
     Dispatch,
     Handshake,
     Message(Framing),
@@ -58,18 +57,18 @@ pub(super) enum Route {
 
 /// The times that decide how long a session lasts.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Times {
-    pub(super) now_ms: i64,
-    pub(super) monotonic_ms: u64,
-    pub(super) max_session_ms: Option<u64>,
+pub(crate) struct Times {
+    pub(crate) now_ms: i64,
+    pub(crate) monotonic_ms: u64,
+    pub(crate) max_session_ms: Option<u64>,
 }
 
 /// The answer to a message of a mechanism.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Answer {
-    pub(super) bytes: Vec<u8>,
+pub(crate) struct Answer {
+    pub(crate) bytes: Vec<u8>,
     /// 0 for a session without an end.
-    pub(super) lifetime_ms: u64,
+    pub(crate) lifetime_ms: u64,
 }
 
 impl Login {
@@ -78,20 +77,20 @@ impl Login {
         self.proved.as_ref()
     }
 
-    pub(super) fn mechanism(&self) -> Option<Mechanism> {
+    pub(crate) fn mechanism(&self) -> Option<Mechanism> {
         self.mechanism
     }
 
-    pub(super) fn is_complete(&self) -> bool {
+    pub(crate) fn is_complete(&self) -> bool {
         matches!(self.phase, Phase::LoggedIn)
     }
 
-    pub(super) fn exchange(&self) -> Option<&ServerExchange> {
+    pub(crate) fn exchange(&self) -> Option<&ServerExchange> {
         if let Phase::Exchange(exchange, _) = &self.phase { Some(exchange) } else { None }
     }
 
     /// `api` and `version` are what the frame begins with; they mean nothing in a raw message.
-    pub(super) fn route(&mut self, api: Option<ApiKey>, version: i16, monotonic_ms: u64) -> Route {
+    pub(crate) fn route(&mut self, api: Option<ApiKey>, version: i16, monotonic_ms: u64) -> Route {
         let may_renew = self.ends_ms.is_some()
             && self.renewed_ms.is_none_or(|at| monotonic_ms >= at + MIN_RENEWAL_INTERVAL_MS);
         match (&self.phase, api) {
@@ -129,7 +128,7 @@ impl Login {
     }
 
     /// Begins an exchange by a mechanism that is enabled. If it is another than before, the next frame ends the connection.
-    pub(super) fn begin(
+    pub(crate) fn begin(
         &mut self,
         mechanism: Mechanism,
         framing: Framing,
@@ -144,12 +143,12 @@ impl Login {
     }
 
     /// No further frame is served.
-    pub(super) fn fail(&mut self) {
+    pub(crate) fn fail(&mut self) {
         self.phase = Phase::Failed;
     }
 
     /// Takes a message of the mechanism.
-    pub(super) fn step(
+    pub(crate) fn step(
         &mut self,
         message: &[u8],
         accounts: &impl Accounts,
@@ -186,6 +185,15 @@ impl Login {
         (self.phase, self.proved) = (Phase::LoggedIn, Some(proved));
         Ok(lifetime_ms.unwrap_or(0))
     }
+}
+
+/// The passwords that a SCRAM name was given by metadata that may be old.
+#[derive(Debug)]
+pub(crate) struct Unconfirmed {
+    pub(crate) hash: Hash,
+    pub(crate) name: String,
+    pub(crate) is_token: bool,
+    pub(crate) credentials: Vec<Credential>,
 }
 
 #[cfg(test)]

@@ -4,9 +4,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::Registry;
-
-use crate::api::describe_log_dirs::disk_space;
-use crate::context::Broker;
+use quorum::MetadataImage;
 
 type ByDirectory = Family<[(&'static str, String); 1], Gauge>;
 
@@ -47,16 +45,18 @@ impl StateMetrics {
     }
 
     /// Brings them up to date. It asks file systems, so it may block.
-    pub(crate) fn read(&self, broker: &Broker) {
-        self.has_controller.set(i64::from(broker.quorum.leader().node_id.is_some()));
-        let image = broker.image();
+    pub(crate) fn read<'a>(
+        &self,
+        has_controller: bool,
+        image: &MetadataImage,
+        volumes: impl Iterator<Item = (&'a str, (i64, i64))>,
+    ) {
+        self.has_controller.set(i64::from(has_controller));
         let partitions = image.topics().iter().flat_map(|topic| topic.iter());
         let leaderless = partitions.filter(|(_, partition)| partition.leader < 0).count();
         self.leaderless.set(i64::try_from(leaderless).unwrap_or(i64::MAX));
-        let directories = broker.partitions.directories();
-        for directory in directories.open().iter().filter(|directory| !directory.has_failed()) {
-            let Some((size, usable)) = disk_space(directory.log_dir.path()) else { continue };
-            let labels = [("directory", directory.name.replace(['"', '\\', '\n'], "_"))];
+        for (name, (size, usable)) in volumes {
+            let labels = [("directory", name.replace(['"', '\\', '\n'], "_"))];
             self.size.get_or_create(&labels).set(size);
             self.usable.get_or_create(&labels).set(usable);
         }

@@ -8,13 +8,13 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::registry::Registry;
 use protocol::ApiKey;
 
-use crate::metrics::ApiLabels;
+use super::ApiLabels;
 
 #[derive(Debug, Default)]
 pub(crate) struct QuotaMetrics {
     requests: Family<ApiLabels, Counter>,
     seconds: Family<ApiLabels, Counter<f64, AtomicU64>>,
-    pub(super) connections: Counter,
+    pub(crate) connections: Counter,
 }
 
 impl QuotaMetrics {
@@ -38,7 +38,7 @@ impl QuotaMetrics {
         metrics
     }
 
-    pub(super) fn throttled(&self, key: ApiKey, delay: Duration) {
+    pub(crate) fn throttled(&self, key: ApiKey, delay: Duration) {
         let labels = ApiLabels { api: key.name() };
         self.requests.get_or_create(&labels).inc();
         self.seconds.get_or_create(&labels).inc_by(delay.as_secs_f64());

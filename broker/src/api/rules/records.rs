@@ -8,9 +8,8 @@ use protocol::{ErrorCode, Records};
 use security::acl::Operation::{ClusterAction, Read, Write};
 use security::acl::ResourceType::TransactionalId;
 
-use super::require_on_topic;
-use crate::authorization::Access;
-use crate::authorization::verdict::take_refused;
+use super::verdict::take_refused;
+use super::{Access, require_on_topic};
 
 /// First version of both that names topics by id.
 const TOPIC_IDS_FROM: i16 = 13;

@@ -3,6 +3,7 @@
 //! A topic id that the image does not know is refused by the rule: the handler may see a newer image, in which it is a topic that nobody
 //! has checked.
 
+mod access;
 mod cluster;
 pub(crate) mod configs;
 pub(crate) mod group_listings;
@@ -17,13 +18,15 @@ pub(crate) mod replicas;
 pub(crate) mod tokens;
 pub(crate) mod topics;
 pub(crate) mod transactions;
+mod verdict;
 
 use std::collections::BTreeMap;
 
 use protocol::{ErrorCode, Request, Str, Uuid};
 use security::acl::{CLUSTER, Operation, ResourceType};
 
-use super::{Access, Verdict};
+pub(crate) use access::Access;
+pub(crate) use verdict::{Rule, Verdict};
 
 /// A request that needs one right on the cluster.
 pub(crate) trait ClusterRequest: Request {

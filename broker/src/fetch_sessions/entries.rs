@@ -6,40 +6,39 @@ use std::sync::Arc;
 use protocol::messages::fetch_request::FetchPartition;
 use protocol::{ErrorCode, Uuid};
 
-use super::super::part;
 use super::{FIRST_EPOCH, following};
-use crate::partition::{Partition, Reader, SessionNews, Watched};
+use crate::partition::{Partition, Reader, SessionNews, Watched, part};
 
 /// A partition's name.
-pub(super) type Key = (Uuid, i32);
+pub(crate) type Key = (Uuid, i32);
 
 #[derive(Debug)]
-pub(super) struct State {
-    pub(super) next_epoch: i32,
-    pub(super) entries: HashMap<u32, Entry>,
-    pub(super) slots: HashMap<Key, u32>,
+pub(crate) struct State {
+    pub(crate) next_epoch: i32,
+    pub(crate) entries: HashMap<u32, Entry>,
+    pub(crate) slots: HashMap<Key, u32>,
     next_slot: u32,
     /// Looked at without room for their records: first in line at the next fetch.
-    pub(super) left: Vec<u32>,
+    pub(crate) left: Vec<u32>,
 }
 
 /// A partition that is fetched.
 #[derive(Debug)]
-pub(super) struct Entry {
-    pub(super) topic_id: Uuid,
-    pub(super) partition: Arc<Partition>,
-    pub(super) watched: Arc<Watched>,
-    pub(super) wanted: FetchPartition,
+pub(crate) struct Entry {
+    pub(crate) topic_id: Uuid,
+    pub(crate) partition: Arc<Partition>,
+    pub(crate) watched: Arc<Watched>,
+    pub(crate) wanted: FetchPartition,
     /// High watermark and log start that the follower was told last.
-    pub(super) told: Option<(i64, i64)>,
+    pub(crate) told: Option<(i64, i64)>,
     /// It is in the list of the fetch that is being answered.
-    pub(super) listed: bool,
+    pub(crate) listed: bool,
     /// What `wanted` says of the follower's replica has been taken as its state.
     noted: bool,
 }
 
 impl State {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self {
             next_epoch: following(FIRST_EPOCH),
             entries: HashMap::new(),
@@ -49,7 +48,7 @@ impl State {
         }
     }
 
-    pub(super) fn forget(&mut self, key: &Key) {
+    pub(crate) fn forget(&mut self, key: &Key) {
         if let Some(slot) = self.slots.remove(key) {
             self.entries.remove(&slot);
         }
@@ -57,7 +56,7 @@ impl State {
 
     /// The follower fetches this partition so from now on. Gives its slot, unless it is in the fetch already. `noted`: what this says
     /// of the follower's replica has been taken as its state.
-    pub(super) fn want(
+    pub(crate) fn want(
         &mut self,
         key: Key,
         partition: &Arc<Partition>,
@@ -87,7 +86,7 @@ impl State {
 
     /// Takes as the state of the follower's replicas what is still as the request that began the session had it. Returns whether one
     /// may join the ISR, and what the follower must not fetch any more.
-    pub(super) fn note_begun(&mut self, reader: Reader) -> (bool, Vec<(Key, ErrorCode)>) {
+    pub(crate) fn note_begun(&mut self, reader: Reader) -> (bool, Vec<(Key, ErrorCode)>) {
         let (mut may_join, mut refused) = (false, Vec::new());
         for entry in self.entries.values_mut() {
             if std::mem::replace(&mut entry.noted, true) {
@@ -104,7 +103,7 @@ impl State {
     }
 
     /// Adds what has news to the list of a fetch.
-    pub(super) fn list(&mut self, slots: impl IntoIterator<Item = u32>, list: &mut Vec<u32>) {
+    pub(crate) fn list(&mut self, slots: impl IntoIterator<Item = u32>, list: &mut Vec<u32>) {
         for slot in slots {
             if let Some(entry) = self.entries.get_mut(&slot)
                 && !std::mem::replace(&mut entry.listed, true)

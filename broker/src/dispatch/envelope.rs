@@ -6,9 +6,8 @@ use protocol::ErrorCode;
 use protocol::messages::{EnvelopeRequest, EnvelopeResponse};
 
 use crate::cluster::envelope;
-use crate::connection::CloseReason;
-use crate::context::{Broker, RequestContext};
-use crate::dispatch;
+use crate::context::Broker;
+use crate::session::{CloseReason, RequestContext};
 
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
@@ -17,14 +16,14 @@ pub(crate) async fn handle(
     _version: i16,
 ) -> EnvelopeResponse {
     let failed = |code: ErrorCode| EnvelopeResponse { error_code: code.0, response_data: None };
-    if !broker.quorum.leads() {
+    if !broker.cluster.quorum.leads() {
         return failed(ErrorCode::NOT_CONTROLLER);
     }
     let client = match envelope::client_of(&request, &ctx.identity) {
         Ok(client) => Arc::new(client),
         Err(code) => return failed(code),
     };
-    match dispatch::answer_forwarded(broker, &client, request.request_data).await {
+    match super::answer_forwarded(broker, &client, request.request_data).await {
         Ok(response_data) => EnvelopeResponse { response_data: Some(response_data), error_code: 0 },
         Err(CloseReason::AclsNotKnown) => failed(ErrorCode::NOT_CONTROLLER),
         Err(reason) => {

@@ -8,9 +8,8 @@ use protocol::{ErrorCode, Str, Uuid};
 use security::acl::Operation::{Alter, Delete, Describe, DescribeConfigs};
 use security::acl::ResourceType::Topic;
 
-use super::{message, take_denied};
-use crate::authorization::verdict::take_refused;
-use crate::authorization::{Access, Verdict};
+use super::verdict::take_refused;
+use super::{Access, Verdict, message, take_denied};
 
 pub(crate) fn create(
     access: &Access<'_>,

@@ -15,9 +15,8 @@ use protocol::{ErrorCode, Str};
 use security::acl::Operation::{ClusterAction, Delete, Describe, Read, Write};
 use security::acl::ResourceType::{Group, Topic, TransactionalId};
 
-use super::{message, require_on_topic};
-use crate::authorization::verdict::take_refused;
-use crate::authorization::{Access, Verdict};
+use super::verdict::take_refused;
+use super::{Access, Verdict, message, require_on_topic};
 
 pub(crate) fn find_coordinator(
     access: &Access<'_>,

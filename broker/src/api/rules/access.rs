@@ -6,14 +6,14 @@ use std::sync::Arc;
 use protocol::{ApiKey, ErrorCode, Str};
 use quorum::MetadataImage;
 use security::acl::Operation::{
-    Alter, AlterConfigs, ClusterAction, Create, Delete, Describe, DescribeConfigs, IdempotentWrite,
-    Read, Write,
+    self, Alter, AlterConfigs, ClusterAction, Create, Delete, Describe, DescribeConfigs,
+    IdempotentWrite, Read, Write,
 };
-use security::acl::{Authorizer, CLUSTER, Operation, ResourceType};
+use security::acl::{Authorizer, CLUSTER, ResourceType};
 
-use super::audit;
-use crate::context::{Broker, RequestContext};
-use crate::session::Identity;
+use crate::authorization::audit;
+use crate::context::Broker;
+use crate::session::{Identity, RequestContext};
 
 /// One request before an authorizer. All its decisions are made by one image.
 pub(crate) struct Access<'a> {

@@ -16,8 +16,7 @@ use quorum::controller::check_topic_name;
 use security::acl::Operation::{ClusterAction, Delete, Describe, Read};
 use security::acl::ResourceType::Topic;
 
-use super::message;
-use crate::authorization::{Access, Verdict};
+use super::{Access, Verdict, message};
 
 pub(crate) fn list_offsets(
     access: &Access<'_>,

@@ -10,10 +10,9 @@ use protocol::messages::{OffsetFetchRequest, OffsetFetchResponse};
 use security::acl::Operation::Describe;
 use security::acl::ResourceType::{Group, Topic};
 
-use super::require_on_topic;
+use super::verdict::take_refused;
+use super::{Access, Verdict, require_on_topic};
 use crate::api::offset_fetch::{BATCHED_FROM, TOP_LEVEL_ERROR_FROM, TOPIC_IDS_FROM};
-use crate::authorization::verdict::take_refused;
-use crate::authorization::{Access, Verdict};
 
 pub(crate) fn fetch(
     access: &Access<'_>,

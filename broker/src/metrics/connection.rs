@@ -9,8 +9,8 @@ use prometheus_client::registry::Registry;
 pub(crate) struct ConnectionMetrics {
     pub(crate) failed_handshakes: Counter,
     pub(crate) slow_connections: Counter,
-    pub(super) receiving_bytes: Gauge,
-    pub(super) budget_waits: Counter,
+    pub(crate) receiving_bytes: Gauge,
+    pub(crate) budget_waits: Counter,
 }
 
 impl ConnectionMetrics {

@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use quorum::controller::Command;
 
-use crate::cluster::QuorumHandle;
-pub(crate) use crate::cluster::SubmitError;
+use super::{QuorumHandle, SubmitError};
 use crate::image_cell::ImageCell;
 
 /// Submits commands; clones share it.

@@ -20,12 +20,12 @@ pub(crate) struct Sessions {
 }
 
 #[derive(Debug)]
-pub(super) struct Session {
-    pub(super) id: i32,
+pub(crate) struct Session {
+    pub(crate) id: i32,
     /// Who fetches, and as what it was registered then; the time is that of the last fetch.
     reader: Mutex<Reader>,
-    pub(super) news: Arc<SessionNews>,
-    pub(super) state: Mutex<State>,
+    pub(crate) news: Arc<SessionNews>,
+    pub(crate) state: Mutex<State>,
 }
 
 /// Whether two fetches are of the same follower in the same registration.
@@ -69,7 +69,7 @@ const MIN_SLOTS: usize = 1_000;
 impl Sessions {
     /// The session of a request, counted on. No more than `slots` are kept (`max.incremental.fetch.session.cache.slots`), but
     /// [`MIN_SLOTS`] in any case; who is longest without a fetch goes first.
-    pub(super) fn of(
+    pub(crate) fn of(
         &self,
         request: &FetchRequest,
         reader: Reader,

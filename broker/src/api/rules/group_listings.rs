@@ -7,7 +7,7 @@ use security::acl::Operation::{Delete, Describe};
 use security::acl::ResourceType::{Group, Topic};
 
 use super::groups::if_served;
-use crate::authorization::{Access, Verdict};
+use super::{Access, Verdict};
 
 /// Why a group is not described to a client that may describe the group itself.
 const HAS_HIDDEN_TOPICS: &str = "The group uses topics that the client may not describe.";

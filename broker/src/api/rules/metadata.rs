@@ -10,9 +10,8 @@ use security::acl::CLUSTER;
 use security::acl::Operation::{Alter, Describe};
 use security::acl::ResourceType::{Cluster, Topic};
 
-use super::{message, require_on_topic};
-use crate::authorization::verdict::take_refused;
-use crate::authorization::{Access, Verdict};
+use super::verdict::take_refused;
+use super::{Access, Verdict, message, require_on_topic};
 
 pub(crate) fn topics(
     access: &Access<'_>,

@@ -14,8 +14,8 @@ use security::acl::Operation::{
 };
 use security::acl::ResourceType::{Group, Topic, TransactionalId};
 
-use crate::authorization::{Access, Verdict};
-use crate::internal_topics::is_internal;
+use super::{Access, Verdict};
+use crate::partition::is_internal;
 
 pub(crate) fn init_producer_id(
     access: &Access<'_>,

@@ -41,7 +41,7 @@ impl Newcomers {
     }
 
     /// Whether there is room for another one. Closes the oldest one if that makes room.
-    pub(super) fn make_room(&self, now: Instant) -> bool {
+    pub(crate) fn make_room(&self, now: Instant) -> bool {
         let mut all = self.0.lock();
         if all.len() >= MAX_NEWCOMERS
             && let Some(oldest) = all.first_entry()

@@ -10,10 +10,10 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use super::StartError;
 use crate::cluster::features;
 use crate::cluster::metadata::NewestImage;
 use crate::context::Broker;
-use crate::start::StartError;
 
 /// How long a broker that cannot go on waits for others to take over: a change of controller.
 const GIVE_UP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -58,7 +58,7 @@ impl BrokerHandle {
 
     /// The cluster that it belongs to.
     pub fn cluster_id(&self) -> &str {
-        &self.broker.cluster_id
+        &self.broker.cluster.id
     }
 
     /// Returns when the broker serves clients. They may connect before; their requests wait.
@@ -78,7 +78,7 @@ impl BrokerHandle {
     /// # Errors
     /// Why nothing was raised: a node that does not support it, or no active controller.
     pub async fn raise_features(&self) -> Result<(), String> {
-        for (feature, level) in features::raise(&self.broker).await? {
+        for (feature, level) in features::raise(&self.broker.cluster).await? {
             tracing::info!(feature, level, "raised");
         }
         Ok(())
@@ -101,14 +101,14 @@ impl BrokerHandle {
     /// nothing here waits for it, and a heartbeat says so to the others, who would find out late.
     pub async fn give_up(self) {
         let broker = &self.broker;
-        let id = broker.config.node_id;
+        let id = broker.cluster.node_id;
         if broker.partitions.directories().first().has_failed() {
             let told = broker.image.wait_for(|image| {
                 image.broker(id).is_none_or(|broker| broker.log_dir_offline || broker.fenced)
             });
             tokio::time::timeout(GIVE_UP_TIMEOUT, told).await.ok();
         }
-        broker.quorum.resign();
+        broker.cluster.quorum.resign();
         // Ending its threads would wait for the disk. The process ends next, and takes them along.
         std::mem::forget(self);
     }
@@ -123,7 +123,7 @@ impl BrokerHandle {
         if self.failure.borrow().is_none() {
             self.broker.lifecycle.left().await;
         }
-        self.broker.quorum.resign();
+        self.broker.cluster.quorum.resign();
         self.close().await
     }
 
@@ -157,7 +157,7 @@ impl BrokerHandle {
         let threads = self.threads;
         let closed = tokio::task::spawn_blocking(move || {
             end_threads(&broker, threads);
-            let closed = broker.partitions.close(broker.broker_epoch.load());
+            let closed = broker.partitions.close(broker.cluster.broker_epoch.load());
             // A connection that would not end may hold the broker for longer than its folder.
             broker.partitions.release_folders();
             closed
@@ -168,7 +168,7 @@ impl BrokerHandle {
 }
 
 fn end_threads(broker: &Broker, threads: Threads) {
-    broker.quorum.stop();
+    broker.cluster.quorum.stop();
     threads.newest.stop();
     if threads.metadata.join().is_err() {
         tracing::error!("the metadata thread has panicked");

@@ -1,0 +1,91 @@
+//! [`Cluster`]: this node's identity, metadata and links to the other nodes.
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::{Arc, Weak};
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use protocol::{Request, Segment, Str, frame};
+use quorum::MetadataImage;
+
+use super::{ControllerHandle, QuorumHandle};
+use crate::broker_epoch::BrokerEpoch;
+use crate::clock::Clock;
+use crate::config::Configs;
+use crate::image_cell::ImageCell;
+use crate::peers::Peers;
+use crate::roles::Roles;
+use crate::session::{CloseReason, Identity};
+
+/// Serves requests that a node addresses to itself, so that services need not depend on the dispatcher.
+pub(crate) trait Loopback: Send + Sync {
+    /// Handles one request frame without forwarding it.
+    fn answer(
+        self: Arc<Self>,
+        identity: &Arc<Identity>,
+        frame: Bytes,
+    ) -> BoxFuture<'_, Result<Vec<Segment>, CloseReason>>;
+}
+
+/// The cluster as seen from this node.
+#[derive(Debug)]
+pub(crate) struct Cluster {
+    pub(crate) node_id: i32,
+    pub(crate) listen_ip: IpAddr,
+    pub(crate) configs: Arc<Configs>,
+    pub(crate) image: Arc<ImageCell>,
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) id: Str,
+    /// What this node is to the cluster.
+    pub(crate) roles: Roles,
+    pub(crate) quorum: QuorumHandle,
+    pub(crate) controller: ControllerHandle,
+    /// The other brokers, at their inter-broker listeners.
+    pub(crate) peers: Arc<Peers>,
+    /// The members of the quorum, at their controller listeners; the same as `peers` where there are none.
+    pub(crate) controllers: Arc<Peers>,
+    /// The epoch of this process's registration.
+    pub(crate) broker_epoch: Arc<BrokerEpoch>,
+    /// Weak, because the dispatcher owns the services.
+    pub(crate) loopback: Weak<dyn Loopback>,
+}
+
+impl Cluster {
+    /// Returns the current metadata.
+    pub(crate) fn image(&self) -> Arc<MetadataImage> {
+        self.image.load()
+    }
+
+    /// The broker that clients send to what the controller decides; -1 while there is no controller. Where that is none of the
+    /// brokers, any of them passes it on.
+    pub(crate) fn controller_for_clients(&self) -> i32 {
+        match self.quorum.leader().node_id {
+            None => -1,
+            Some(id) if self.image().broker(id).is_some() => id,
+            Some(_) => self.node_id,
+        }
+    }
+
+    /// Answers a request of this broker to itself.
+    pub(crate) async fn answer_here<R: Request>(
+        &self,
+        version: i16,
+        request: &R,
+    ) -> Result<R::Response, CloseReason> {
+        let framed = frame::encode_request(0, None, version, request)?;
+        let peer = SocketAddr::from((self.listen_ip, 0));
+        let identity = Arc::new(Identity::this_node(peer));
+        let answer = self.answer_frame_here(&identity, framed.slice(frame::LENGTH_BYTES..)).await?;
+        let framed = frame::join(answer)?;
+        let body = framed.slice(frame::LENGTH_BYTES.min(framed.len())..);
+        Ok(frame::decode_response::<R>(body, version)?.1)
+    }
+
+    pub(super) async fn answer_frame_here(
+        &self,
+        identity: &Arc<Identity>,
+        frame: Bytes,
+    ) -> Result<Vec<Segment>, CloseReason> {
+        self.loopback.upgrade().ok_or(CloseReason::Shutdown)?.answer(identity, frame).await
+    }
+}

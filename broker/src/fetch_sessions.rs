@@ -1,0 +1,12 @@
+//! State of incremental fetch sessions (KIP-227).
+
+pub(crate) mod cache;
+pub(crate) mod entries;
+
+/// Begins a session.
+pub(crate) const FIRST_EPOCH: i32 = 0;
+
+/// Counts from 1 on again after the largest number.
+pub(crate) fn following(number: i32) -> i32 {
+    number.checked_add(1).unwrap_or(1)
+}
