@@ -3,19 +3,13 @@
 //!
 //! | file | what |
 //! |---|---|
-//! | `replica` | [`Replica`]: log, role, watermark; taking a new assignment |
+//! | `replica` | [`Replica`]: log, role, watermark; taking a new assignment; who may write and read here: epochs fence ([`ServeError`]); taking records as leader; what is on disk; the log goes to another directory of this node |
 //! | `assignment` | [`Assignment`], [`Rules`]: what metadata and configs say |
-//! | `admit` | who may write and read here: epochs fence ([`ServeError`]) |
-//! | `append` | taking records as leader; what is on disk |
 //! | `leader` | what a leader knows of its followers |
-//! | `watermark` | how far records are committed |
-//! | `isr` | [`IsrProposal`]: who leaves and who joins the in-sync replicas |
+//! | `isr` | [`IsrProposal`]: who leaves and who joins the in-sync replicas; how far records are committed |
 //! | `fetch` | reading: consumers up to the high watermark, followers up to the end; where a follower diverges |
-//! | `follower` | the next fetch; taking records from the leader |
-//! | `absence` | whether a follower can still learn what was deleted |
-//! | `moved` | the log goes to another directory of this node |
+//! | `follower` | the next fetch; taking records from the leader; cutting off what the leader does not have; whether a follower can still learn what was deleted |
 //! | [`throttle`] | how fast replicas that are not in sync are filled |
-//! | `truncation` | cutting off what the leader does not have |
 //!
 //! Must not know: tokio, requests and responses, other partitions, who asks.
 //!
@@ -30,31 +24,23 @@
 //!
 //! Time: `now_ms` is by a clock that never goes back, unless it is called `wall_ms` (since 1970; what records carry).
 
-mod absence;
-mod admit;
-mod append;
 mod assignment;
 mod fetch;
 mod follower;
 mod isr;
 mod leader;
-mod moved;
 #[cfg(feature = "planted")]
 mod planted;
 mod replica;
 pub mod throttle;
-mod truncation;
-mod watermark;
 
-pub use admit::ServeError;
 pub use assignment::{Assignment, Rules};
 pub use fetch::{Divergence, FollowerFetch, Noted, ReadRange, Registration};
-pub use follower::{FetchPosition, FromLeader, NextFetch, TakeError};
+pub use follower::{FetchPosition, FromLeader, NextFetch, TakeError, Truncation};
 pub use isr::{IsrOutcome, IsrProposal};
 #[cfg(feature = "planted")]
 pub use planted::Planted;
-pub use replica::{Changed, Replica};
-pub use truncation::Truncation;
+pub use replica::{Changed, Replica, ServeError};
 
 #[cfg(test)]
 mod tests;

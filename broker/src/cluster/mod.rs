@@ -10,8 +10,7 @@
 //! | [`to_controller`] | requests of this broker to the active controller, wherever that is |
 //! | [`forward`] | clients' administrative requests, passed on to the active controller |
 //! | [`features`] | raises the cluster's features after an upgrade |
-//! | [`lifecycle`] | registers, sends heartbeats, gives leaderships away before a stop |
-//! | [`caught_up`] | a registered broker's wait for the metadata that says so |
+//! | [`lifecycle`] | registers, sends heartbeats, gives leaderships away before a stop; a registered broker's wait for the metadata that says so |
 //! | [`duties`] | what the active controller's node does by the clock |
 //! | [`isr`] | leaders' proposals of in-sync replicas on their way to the controller |
 //! | [`founding`] | whether a node without metadata begins a cluster or joins one |
@@ -19,7 +18,6 @@
 //! | [`watchdog`] | notices dead brokers before their sessions end |
 
 pub(crate) mod bootstrap;
-mod caught_up;
 mod controller;
 pub(crate) mod duties;
 pub(crate) mod envelope;

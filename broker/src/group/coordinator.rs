@@ -1,31 +1,41 @@
 //! Which partitions of `__consumer_offsets` this broker leads, and what their groups decide.
+//!
+//! Follows the cluster's metadata: which partitions are led here, which topics there are.
+//!
+//! Reads the groups and offsets of a partition that this broker leads since now.
+//!
+//! Wakes groups when their deadlines come.
+//!
+//! Writes what groups decide, and waits until it is committed.
 
-use std::collections::VecDeque;
+use std::cmp::Reverse;
+use std::collections::{BinaryHeap, VecDeque};
 use std::future::Future;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use groups::coordinator::{Answer, Output};
+use groups::coordinator::{Answer, Output, Write, WriteId};
 use groups::record::KeyValue;
-use groups::{GroupSettings, Now, OFFSETS_TOPIC};
+use groups::{GroupSettings, Now, OFFSETS_TOPIC, Replay, ReplayError, refusal};
 use parking_lot::Mutex;
-use protocol::records::Compression;
-use protocol::{EncodeError, ErrorCode, Uuid};
+use protocol::records::{Batch, BatchBuilder, Compression};
+use protocol::{EncodeError, ErrorCode, Str, Uuid};
 use quorum::MetadataImage;
-use tokio::sync::oneshot;
+use tokio::sync::{Notify, oneshot};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::expressions::Expressions;
 use super::known::Known;
 use super::settings;
-use super::timer::Timer;
 use crate::clock::Clock;
 use crate::config::Configs;
 use crate::image_cell::ImageCell;
+use crate::internal_topics::load::{self, LoadError, Replayed, Retries};
 use crate::internal_topics::log::CoordinatorLog;
 use crate::internal_topics::slots::{self, Slots};
 use crate::metrics::Metrics;
+use crate::partition::Verification;
 
 /// The groups of one partition, and who waits for their answers.
 pub(super) type Coordinator = groups::Coordinator<oneshot::Sender<Answer>>;
@@ -117,6 +127,89 @@ impl GroupCoordinator {
         self.inner.slots.are_loaded()
     }
 }
+
+/// Records from `committed_end` on count as not committed.
+#[derive(Debug)]
+struct Groups {
+    replay: Replay,
+    committed_end: i64,
+}
+
+impl Replayed for Groups {
+    type Error = ReplayError;
+
+    fn batch(&mut self, batch: &Batch) -> Vec<ReplayError> {
+        self.replay.readable(batch, self.committed_end)
+    }
+
+    fn concerns_batch(error: &ReplayError) -> bool {
+        matches!(error, ReplayError::Batch(_))
+    }
+}
+
+/// Deadlines of groups, the earliest first. A deadline that has moved away stays in the queue and wakes for nothing:
+/// heartbeats move deadlines all the time, and then nothing has to be done here.
+#[derive(Debug, Default)]
+pub(super) struct Timer {
+    queue: Mutex<BinaryHeap<Reverse<Due>>>,
+    changed: Notify,
+}
+
+#[derive(Debug)]
+struct Due {
+    at_ms: u64,
+    slot: Weak<Slot>,
+    group_id: Str,
+}
+
+impl PartialEq for Due {
+    fn eq(&self, other: &Self) -> bool {
+        self.at_ms == other.at_ms
+    }
+}
+
+impl Eq for Due {}
+
+impl PartialOrd for Due {
+    fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for Due {
+    fn cmp(&self, other: &Self) -> std::cmp::Ordering {
+        self.at_ms.cmp(&other.at_ms)
+    }
+}
+
+impl Timer {
+    /// Wakes a group of this partition at a time of the monotonic clock.
+    pub(super) fn add(&self, slot: &Arc<Slot>, group_id: Str, at_ms: u64) {
+        let due = Due { at_ms, slot: Arc::downgrade(slot), group_id };
+        let mut queue = self.queue.lock();
+        let earliest = queue.peek().is_none_or(|Reverse(first)| due.at_ms < first.at_ms);
+        queue.push(Reverse(due));
+        drop(queue);
+        if earliest {
+            self.changed.notify_one();
+        }
+    }
+
+    /// The next that is due, or how long until one is.
+    fn next(&self, now_ms: u64) -> Result<Due, Option<Duration>> {
+        let mut queue = self.queue.lock();
+        match queue.peek() {
+            None => Err(None),
+            Some(Reverse(first)) if first.at_ms > now_ms => {
+                Err(Some(Duration::from_millis(first.at_ms - now_ms)))
+            }
+            Some(_) => queue.pop().map(|Reverse(due)| due).ok_or(None),
+        }
+    }
+}
+
+/// How long after a disk error it is asked again whether the records are committed.
+const ASK_AGAIN: Duration = Duration::from_secs(1);
 
 impl Inner {
     pub(super) fn now(&self) -> Now {
@@ -254,6 +347,221 @@ impl Inner {
                 inner.forget(slot, coordinator, tombstones);
             });
         }
+    }
+
+    pub(super) async fn follow_forever(self: Arc<Self>) {
+        loop {
+            let published = self.image.published();
+            self.follow(&self.image());
+            published.await;
+        }
+    }
+
+    /// Takes over partitions that this broker leads now, gives up others, informs groups of other topics and configs, forgets offsets of
+    /// deleted topics. Does not block on the disk.
+    pub(super) fn follow(self: &Arc<Self>, image: &Arc<MetadataImage>) {
+        let mut last = self.last_image.lock();
+        if last.offset() >= image.offset() {
+            return;
+        }
+        let changes = image.topics().changes_since(last.topics());
+        let must_inform = self.known.follow(image, &changes, &self.configs);
+        if let Some(followed) = self.slots.follow(image) {
+            for slot in followed.begun {
+                self.spawn(Arc::clone(self).load(slot));
+            }
+        }
+        if must_inform {
+            // Before anybody else goes on: whoever has created a topic finds it known.
+            self.on_every_slot(|inner, _, coordinator| inner.known.inform(coordinator));
+        }
+        let deleted: Vec<(Str, Uuid)> = changes
+            .into_iter()
+            .filter_map(|(old, _)| old.filter(|old| image.topic_by_id(&old.id).is_none()))
+            .map(|old| (old.name.clone(), old.id))
+            .collect();
+        *last = Arc::clone(image);
+        drop(last);
+        if !deleted.is_empty() {
+            self.on_every_slot(|inner, slot, coordinator| {
+                let tombstones = coordinator.of_deleted(&deleted);
+                inner.forget(slot, coordinator, tombstones);
+            });
+        }
+    }
+
+    /// Loads a partition's groups, however long it takes.
+    pub(super) async fn load(self: Arc<Self>, slot: Arc<Slot>) {
+        let mut retries = Retries::default();
+        while let Err(error) = self.try_to_load(&slot).await {
+            if !retries.wait(&slot, "groups and offsets", &error).await {
+                return;
+            }
+        }
+    }
+
+    async fn try_to_load(self: &Arc<Self>, slot: &Arc<Slot>) -> Result<(), LoadError> {
+        let meanwhile = self.show_committed(slot);
+        load::wait_until_committed(&*self.log, slot.led, self.commit_timeout, meanwhile).await?;
+        let replay = self.read(slot).await?;
+        // Without the lock: requests for these groups wait for it.
+        let (mut coordinator, outputs) = self.coordinator(replay);
+        let mut state = slot.state.lock();
+        if matches!(*state, SlotState::Gone) {
+            return Ok(());
+        }
+        self.carry_out(slot, &mut coordinator, outputs);
+        self.known.inform(&mut coordinator);
+        *state = SlotState::Ready(coordinator);
+        Ok(())
+    }
+
+    /// Too few replicas are in sync to commit the end of the log. What lies before it can be shown: it will not be lost.
+    async fn show_committed(&self, slot: &Slot) -> Result<(), LoadError> {
+        let replay = self.read(slot).await?;
+        tracing::warn!(
+            partition = slot.led.partition,
+            "too few replicas are in sync to commit what the leader before has written; until then offsets are read and nothing is changed"
+        );
+        // Nothing of it changes before all is committed, so no deadline counts.
+        let (coordinator, _) = self.coordinator(replay);
+        let mut state = slot.state.lock();
+        if !matches!(*state, SlotState::Gone) {
+            *state = SlotState::ReadOnly(coordinator);
+        }
+        Ok(())
+    }
+
+    fn coordinator(&self, replay: Replay) -> (Coordinator, Vec<Output<oneshot::Sender<Answer>>>) {
+        let (configs, topics) = (self.known.configs(), self.known.topics());
+        let shard = replay.finish(self.now());
+        Coordinator::with_configs(shard, self.settings.clone(), configs, topics)
+    }
+
+    /// All records. Markers of transactions go on being appended: they count when they are committed, and whoever writes them reports
+    /// that then.
+    async fn read(&self, slot: &Slot) -> Result<Replay, LoadError> {
+        let committed_end = self.log.committed_end(slot.led).map_err(LoadError::Partition)?;
+        let groups = Groups { replay: Replay::default(), committed_end };
+        let (Groups { replay, .. }, skipped) =
+            load::read(&self.log, slot.led, self.load_bytes, groups).await?;
+        if skipped > 0 {
+            self.metrics.skipped_group_records.inc_by(skipped);
+            let partition = slot.led.partition;
+            tracing::warn!(partition, skipped, "records of groups could not be read");
+        }
+        Ok(replay)
+    }
+
+    pub(super) async fn wake_groups(self: Arc<Self>) {
+        loop {
+            match self.timer.next(self.now().monotonic_ms) {
+                Ok(due) => self.wake(&due),
+                Err(wait) => {
+                    let wait = wait.unwrap_or(Duration::from_secs(3600));
+                    tokio::select! {
+                        () = tokio::time::sleep(wait) => {}
+                        () = self.timer.changed.notified() => {}
+                    }
+                }
+            }
+        }
+    }
+
+    fn wake(self: &Arc<Self>, due: &Due) {
+        let Some(slot) = due.slot.upgrade() else { return };
+        let SlotState::Ready(coordinator) = &mut *slot.state.lock() else { return };
+        let outputs = coordinator.wake(&due.group_id, due.at_ms, self.now());
+        self.carry_out(&slot, coordinator, outputs);
+    }
+
+    /// Appends records as one batch; gives the offset of the first. What belongs to a transaction that does not run in the partition yet
+    /// must have been verified. The coordinator hears of them once more: when they are committed,
+    /// or cannot be for now, or `offsets.commit.timeout.ms` is over.
+    ///
+    /// # Errors
+    /// In the codes that group APIs use; nothing was appended then.
+    pub(super) fn append(
+        self: &Arc<Self>,
+        slot: &Arc<Slot>,
+        write: &Write,
+        verification: Option<Verification>,
+    ) -> Result<i64, ErrorCode> {
+        let now_ms = self.clock.now_ms();
+        let mut batch = BatchBuilder::new(self.codec);
+        for (key, value) in &write.records {
+            batch
+                .append(now_ms, Some(key), value.as_deref(), &[])
+                .map_err(|_| ErrorCode::INVALID_REQUEST)?;
+        }
+        if let Some(producer) = write.producer {
+            batch.set_producer(producer.id, producer.epoch, 0);
+            batch.set_transactional(true);
+        }
+        let batch = batch.build().map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)?;
+        let appended = self.log.append(slot.led, batch, verification, now_ms).map_err(|error| {
+            let partition = slot.led.partition;
+            tracing::debug!(partition, error = error.name(), "records of groups are not written");
+            refusal(error)
+        })?;
+        let end_offset = appended.base_offset + write.records.len() as i64;
+        let (inner, slot, mut committed) = (Arc::clone(self), Arc::clone(slot), appended.committed);
+        let write = write.id;
+        // In a task of its own: what is in the log must come into memory even if the client goes away.
+        self.spawn(async move {
+            let waited = tokio::time::timeout(inner.commit_timeout, &mut committed).await.ok();
+            let result = waited.unwrap_or(Err(ErrorCode::REQUEST_TIMED_OUT));
+            inner.end_wait(&slot, write, end_offset, result);
+            // They are in the log, and may be committed yet.
+            let late = match waited {
+                Some(Ok(())) => return,
+                Some(error) => error,
+                None => committed.await,
+            };
+            if inner.is_committed_late(&slot, late).await {
+                inner.note_committed(&slot, end_offset);
+            }
+        });
+        Ok(appended.base_offset)
+    }
+
+    /// Ends the wait for records up to `end_offset`.
+    fn end_wait(
+        self: &Arc<Self>,
+        slot: &Arc<Slot>,
+        write: WriteId,
+        end_offset: i64,
+        result: Result<(), ErrorCode>,
+    ) {
+        let SlotState::Ready(coordinator) = &mut *slot.state.lock() else { return };
+        let now = self.now();
+        if result.is_ok() {
+            coordinator.committed(end_offset, now);
+        }
+        let outputs = coordinator.written(write, result.map_err(refusal), now);
+        self.carry_out(slot, coordinator, outputs);
+    }
+
+    /// Takes note of records that are committed after the wait for them has ended.
+    fn note_committed(&self, slot: &Slot, end_offset: i64) {
+        if let SlotState::Ready(coordinator) = &mut *slot.state.lock() {
+            coordinator.committed(end_offset, self.now());
+        }
+    }
+
+    /// Asks until everything in the log is committed; `false`: somebody else leads it.
+    async fn is_committed_late(&self, slot: &Slot, mut result: Result<(), ErrorCode>) -> bool {
+        while result.is_err() {
+            tokio::time::sleep(ASK_AGAIN).await;
+            if matches!(*slot.state.lock(), SlotState::Gone) {
+                return false;
+            }
+            result = match self.log.wait_until_committed(slot.led) {
+                Ok(committed) => committed.await,
+                Err(error) => Err(error),
+            };
+        }
+        true
     }
 }
 

@@ -2,16 +2,12 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | [`coordinator`] | the partitions that are led here; carries out what groups decide |
-//! | [`follow`], [`known`] | follows the cluster's metadata; what groups know of it |
-//! | [`operations`], [`consumers`], [`streams`] | what members ask, of the three protocols |
+//! | [`coordinator`] | the partitions that are led here; carries out what groups decide; reads a partition when its leadership begins; wakes groups when a deadline comes; appends records, and waits until they are committed |
+//! | [`known`] | follows the cluster's metadata; what groups know of it |
+//! | [`operations`] | what members ask, of the three protocols |
 //! | [`expressions`] | which topics the regular expressions match that members subscribe by |
-//! | [`offsets`] | commits, reads and deletions of offsets |
-//! | [`transactional`] | commits of offsets within transactions, and the ends of these |
+//! | [`offsets`] | commits, reads and deletions of offsets; commits of offsets within transactions, and the ends of these |
 //! | [`settings`] | configs of groups |
-//! | [`write`] | appends records, and waits until they are committed |
-//! | [`load`] | reads a partition when its leadership begins |
-//! | [`timer`] | wakes groups when a deadline comes |
 //!
 //! # Invariants
 //! - A commit or a new assignment is answered only when its records are durable, as any other write with acks=all.
@@ -20,23 +16,15 @@
 //! - While a partition loads, its groups answer COORDINATOR_LOAD_IN_PROGRESS; nothing else waits for it.
 //! - Nobody waits for a write longer than `offsets.commit.timeout.ms`. It may be committed later, and counts then.
 
-mod consumers;
 mod coordinator;
 mod expressions;
-mod follow;
 mod known;
-mod load;
 mod offsets;
 mod operations;
 mod settings;
-mod streams;
-mod timer;
-mod transactional;
 mod views;
-mod write;
 
 pub(crate) use coordinator::GroupCoordinator;
 pub(crate) use groups::coordinator::{CommitPartition, Committer};
-pub(crate) use offsets::FetchedOffset;
-pub(crate) use transactional::Begin;
+pub(crate) use offsets::{Begin, FetchedOffset};
 pub(crate) use views::{GroupDescription, MemberDescription};

@@ -1,11 +1,24 @@
 //! What members ask of the coordinator.
+//!
+//! What members of consumer groups ask of the coordinator.
+//!
+//! What members of streams groups ask of the coordinator.
 
+use groups::consumer::unserved_consumer;
 use groups::coordinator::{Answer, Output, unserved_heartbeat};
-use groups::{Join, JoinAnswer, Leaving, Now, Sync, SyncAnswer};
+use groups::streams::{StreamsAnswer, StreamsHeartbeat};
+use groups::{ConsumerHeartbeat, Join, JoinAnswer, Leaving, Now, Sync, SyncAnswer};
+use protocol::messages::ConsumerGroupHeartbeatResponse;
+use protocol::messages::consumer_group_describe_response::DescribedGroup as DescribedConsumers;
+use protocol::messages::streams_group_describe_response::DescribedGroup as DescribedStreams;
 use protocol::{ErrorCode, Str};
 use tokio::sync::oneshot;
 
 use super::coordinator::{Coordinator, GroupCoordinator};
+use crate::config::list_items;
+
+/// The configuration that can switch a protocol off for this broker.
+const PROTOCOLS: &str = "group.coordinator.rebalance.protocols";
 
 impl GroupCoordinator {
     /// Asks the coordinator of a group something, and waits for the answer.
@@ -81,5 +94,92 @@ impl GroupCoordinator {
             Answer::Left(codes) => codes,
             _ => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
         }
+    }
+
+    /// Whether members may use the consumer protocol.
+    pub(crate) fn serves_consumer_groups(&self) -> bool {
+        self.serves("consumer", "group.version")
+    }
+
+    /// Whether members may use a protocol whose records only brokers with this feature can read.
+    pub(super) fn serves(&self, protocol: &str, feature: &str) -> bool {
+        let protocols = self.inner.configs.static_text(PROTOCOLS);
+        let is_enabled = list_items(&protocols).any(|one| one.eq_ignore_ascii_case(protocol));
+        is_enabled && self.inner.image().feature_level(feature) > 0
+    }
+
+    /// A member joins, leaves, or says that it lives. Answered when what it changes is committed. Where it has the group's
+    /// expressions matched anew, they match only topics that are visible to it, as in Kafka.
+    pub(crate) async fn consumer_heartbeat(
+        &self,
+        beat: ConsumerHeartbeat,
+        is_visible: impl Fn(&str) -> bool + Clone + Send + 'static,
+    ) -> ConsumerGroupHeartbeatResponse {
+        let request = &beat.request;
+        let expression = request.subscribed_topic_regex.as_ref().filter(|text| !text.is_empty());
+        if let Some(expression) = expression
+            && let Err(error) = self.inner.expressions.check(expression).await
+        {
+            return ConsumerGroupHeartbeatResponse {
+                error_message: Some(error.to_string().into()),
+                ..unserved_consumer(ErrorCode::INVALID_REGULAR_EXPRESSION)
+            };
+        }
+        let (inner, (who, answer)) = (&self.inner, oneshot::channel());
+        let asked = inner.with_coordinator(&request.group_id, |slot, coordinator| {
+            let outputs = coordinator.consumer_heartbeat(&beat, who, inner.now());
+            for output in &outputs {
+                if let Output::Match(id, expressions) = output {
+                    inner.find_matches(slot, id.clone(), expressions.clone(), is_visible.clone());
+                }
+            }
+            inner.carry_out(slot, coordinator, outputs);
+        });
+        if let Err(error) = asked {
+            return unserved_consumer(error);
+        }
+        match answer.await {
+            Ok(Answer::Heartbeat(response)) => response,
+            Ok(_) => unserved_consumer(ErrorCode::UNKNOWN_SERVER_ERROR),
+            Err(_) => unserved_consumer(ErrorCode::NOT_COORDINATOR),
+        }
+    }
+
+    /// Describes a consumer group, also that there is none.
+    ///
+    /// # Errors
+    /// This broker cannot say.
+    pub(crate) fn describe_consumers(
+        &self,
+        group_id: &Str,
+    ) -> Result<DescribedConsumers, ErrorCode> {
+        self.inner
+            .read_coordinator(group_id, |coordinator, _| coordinator.describe_consumers(group_id))
+    }
+
+    /// Whether members may use the streams protocol.
+    pub(crate) fn serves_streams_groups(&self) -> bool {
+        self.serves("streams", "streams.version")
+    }
+
+    /// A member joins, leaves, or says that it lives. Answered when what it changes is committed.
+    pub(crate) async fn streams_heartbeat(&self, beat: &StreamsHeartbeat) -> StreamsAnswer {
+        let group_id = &beat.request.group_id;
+        let error =
+            match self.ask(group_id, |of, who, now| of.streams_heartbeat(beat, who, now)).await {
+                Ok(Answer::Streams(answer)) => return *answer,
+                Ok(_) => ErrorCode::UNKNOWN_SERVER_ERROR,
+                Err(error) => error,
+            };
+        StreamsAnswer::refused(error, error.message())
+    }
+
+    /// Describes a streams group, also that there is none.
+    ///
+    /// # Errors
+    /// This broker cannot say.
+    pub(crate) fn describe_streams(&self, group_id: &Str) -> Result<DescribedStreams, ErrorCode> {
+        self.inner
+            .read_coordinator(group_id, |coordinator, _| coordinator.describe_streams(group_id))
     }
 }

@@ -13,12 +13,9 @@
 //! | [`gate`] | [`LogDirGate`]: whether a log directory takes writes |
 //! | [`moves`] | replicas that move from one log directory to another |
 //! | [`registry`] | [`Partitions`]: all of them, as the metadata image says |
-//! | [`lost`] | replicas whose logs are gone |
-//! | [`withdrawals`] | how others take over from replicas whose logs are gone, or cannot be opened or read |
-//! | [`reopen`] | what follows when a log directory closes, or opens again |
+//! | [`withdrawals`] | how others take over from replicas whose logs are gone, or cannot be opened or read; replicas whose logs are gone; what follows when a log directory closes, or opens again |
 //! | [`housekeeping`] | retention, checkpoints, expiry; the clean stop |
-//! | [`compaction`] | of compacted topics only the newest record of each key stays |
-//! | [`compaction_pace`] | how fast a compaction may read and write |
+//! | [`compaction`] | of compacted topics only the newest record of each key stays; how fast a compaction may read and write |
 //! | [`settings`] | a topic's configs as the partition needs them |
 //! | [`reports`] | disk usage and traffic of the local replicas |
 //!
@@ -26,18 +23,15 @@
 //! of this one if `log.flush.before.ack` says so: what a consumer has seen does not vanish with the power.
 
 mod compaction;
-mod compaction_pace;
 mod directories;
 mod flush;
 mod following;
 mod gate;
 mod hosted;
 mod housekeeping;
-mod lost;
 mod moves;
 mod read;
 mod registry;
-mod reopen;
 pub(crate) mod reports;
 mod settings;
 mod transactions;

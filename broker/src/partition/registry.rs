@@ -1,37 +1,47 @@
 //! All partitions of this broker.
+//!
+//! Makes the partitions what a metadata image says.
+//!
+//! Opens the partitions that this broker is to have, and passes on to those that are open what has changed.
+//!
+//! What becomes of replicas whose log directory has failed.
+//!
+//! In which log directory a replica's log is opened, made and removed.
+//!
+//! What the start finds in the log directories.
 
-mod apply;
 #[cfg(test)]
 mod change_tests;
 #[cfg(test)]
 mod failure_tests;
-mod host;
 #[cfg(test)]
 mod lost_tests;
-mod offline;
-mod places;
-mod stock;
 #[cfg(test)]
 pub(super) mod tests;
 mod view;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use parking_lot::{Mutex, RwLock};
 use protocol::{ErrorCode, Uuid};
 use quorum::MetadataImage;
+use quorum::image::{PartitionImage, TopicChange, TopicImage};
+use replica::{Assignment, Replica, Rules};
+use storage::log::OpenError;
+use storage::{DiskError, Folder, Writes};
 use tokio::sync::{Notify, watch};
 
-use super::directories::Directories;
+use super::directories::{Directories, Directory, Key, Place};
 use super::hosted::Partition;
 use super::moves::Moves;
+use super::settings::TopicSettings;
+use super::withdrawals::counts_on;
 use crate::clock::Clock;
 use crate::config::Configs;
 use crate::metrics::Metrics;
-use crate::throttle::Throttles;
+use crate::throttle::{Marks, Throttles};
 
-pub(super) use host::assignment;
 pub(super) use view::Slot;
 pub(crate) use view::{HostedTopic, PartitionsView};
 
@@ -55,6 +65,14 @@ pub(crate) struct Partitions {
     /// A follower has become fit to join the in-sync replicas of some partition.
     isr_wanted: Notify,
 }
+
+/// Threads that open logs at the start, a processor: they mostly wait for the disk.
+const OPENERS_PER_CPU: usize = 2;
+/// This few partitions are opened without threads.
+const OPEN_INLINE: usize = 4;
+
+/// A partition as the image says that it should be: topic, what is hosted of it so far, settings, index.
+type Wanted<'a> = (&'a Arc<TopicImage>, Option<&'a Arc<HostedTopic>>, &'a Arc<TopicSettings>, i32);
 
 impl Partitions {
     pub(crate) fn new(
@@ -152,5 +170,448 @@ impl Partitions {
             let image = Arc::clone(&applied);
             self.apply_over(&mut applied, &image);
         }
+    }
+
+    fn apply_over(&self, applied: &mut Arc<MetadataImage>, image: &Arc<MetadataImage>) {
+        let old = self.view();
+        self.throttles.configure(&self.configs, image, self.clock.monotonic_ms());
+        let limit = "replica.alter.log.dirs.io.max.bytes.per.second";
+        self.moves.limit(self.configs.broker_long(image, limit));
+        let changes = image.topics().changes_since(applied.topics());
+        // First of all: a topic that was deleted and made anew since the last image opens its logs in the same places.
+        self.remove_what_leaves(&old, &changes, image);
+        let mut next = PartitionsView::clone(&old);
+        for change in &changes {
+            if let (Some(deleted), None) = change {
+                next.remove(&deleted.id);
+            }
+        }
+        let topics = if self.broker_configs_differ(applied, image) {
+            image.topics().iter().collect()
+        } else {
+            changed_or_unopened(&old, &changes, image)
+        };
+        let work: Vec<_> = topics.into_iter().map(|topic| (topic, old.by_id(&topic.id))).collect();
+        self.give_places(&work);
+        for hosted in self.host_all(image, &work) {
+            next.insert(Arc::new(hosted));
+        }
+        *applied = Arc::clone(image);
+        self.publish(next);
+        self.begin_left_moves();
+    }
+
+    /// Lets requests see other partitions from now on.
+    fn publish(&self, next: PartitionsView) {
+        let (online, offline) = next.counts();
+        self.metrics.partitions.set(online as i64);
+        self.metrics.offline_partitions.set(offline as i64);
+        *self.view.write() = Arc::new(next);
+        self.notify_of_change();
+        if offline > 0 {
+            // Others may have to take over.
+            self.isr_wanted.notify_one();
+        }
+    }
+
+    fn broker_configs_differ(&self, old: &MetadataImage, new: &MetadataImage) -> bool {
+        use quorum::record::ConfigResource::Broker;
+        [Broker(None), Broker(Some(self.node_id))].iter().any(|r| old.configs(r) != new.configs(r))
+    }
+
+    /// Ends and removes replicas that are not this node's any more: topics that were deleted, and replicas that other nodes have. The
+    /// view still has them, and they answer that they do not lead.
+    fn remove_what_leaves(
+        &self,
+        old: &PartitionsView,
+        changes: &[TopicChange<'_>],
+        image: &MetadataImage,
+    ) {
+        let mut leaving = Vec::new();
+        for topic in changes.iter().filter_map(|&(before, _)| old.by_id(&before?.id)) {
+            for (index, slot) in (0..).zip(&topic.slots) {
+                if image.hosts(self.node_id, &topic.id, index) {
+                    continue;
+                }
+                match slot {
+                    Slot::Online(partition) => partition.remove(),
+                    Slot::Offline | Slot::NoRoom | Slot::Lost => {}
+                    Slot::Elsewhere => continue,
+                }
+                let topic_id = Some(topic.id.to_string());
+                let folder = Folder { topic: topic.name.to_string(), partition: index, topic_id };
+                leaving.push(((topic.id, index), folder));
+            }
+        }
+        self.remove_logs(&leaving);
+    }
+
+    fn host_all(
+        &self,
+        image: &MetadataImage,
+        work: &[(&Arc<TopicImage>, Option<&Arc<HostedTopic>>)],
+    ) -> Vec<HostedTopic> {
+        let settings: Vec<_> = work
+            .iter()
+            .map(|(topic, _)| Arc::new(TopicSettings::of(&self.configs, image, topic)))
+            .collect();
+        let partitions = work.iter().zip(&settings).flat_map(|((topic, known), settings)| {
+            topic.iter().map(move |(index, _)| (*topic, *known, settings, index))
+        });
+        let partitions: Vec<_> = partitions.collect();
+        let mut slots = self.host_partitions(&partitions).into_iter();
+        let hosted = work.iter().map(|(topic, _)| HostedTopic {
+            name: topic.name.clone(),
+            id: topic.id,
+            slots: slots.by_ref().take(topic.partitions.len()).collect(),
+        });
+        hosted.collect()
+    }
+
+    /// Hosts partitions, on several threads if there are many; one topic may have thousands.
+    fn host_partitions(&self, partitions: &[Wanted<'_>]) -> Vec<Slot> {
+        let host_some = |some: &[Wanted<'_>]| some.iter().map(|p| self.host(p)).collect::<Vec<_>>();
+        if partitions.len() <= OPEN_INLINE {
+            return host_some(partitions);
+        }
+        let cpus = std::thread::available_parallelism().map_or(1, usize::from);
+        let share = partitions.len().div_ceil(cpus * OPENERS_PER_CPU).max(1);
+        std::thread::scope(|scope| {
+            let chunks: Vec<_> = partitions
+                .chunks(share)
+                .map(|chunk| (scope.spawn(|| host_some(chunk)), chunk))
+                .collect();
+            let mut slots = Vec::with_capacity(partitions.len());
+            for (thread, chunk) in chunks {
+                // A panic in a thread is a bug; doing its share here shows it again where it can be seen.
+                slots.extend(thread.join().unwrap_or_else(|_| host_some(chunk)));
+            }
+            slots
+        })
+    }
+
+    fn host(&self, (topic, known, settings, index): &Wanted<'_>) -> Slot {
+        let index = *index;
+        let slot = known.and_then(|known| known.slots.get(index as usize));
+        let Some(partition) = topic.partition(index) else { return Slot::Elsewhere };
+        if !partition.replicas.contains(&self.node_id) {
+            return Slot::Elsewhere;
+        }
+        let lists = (&settings.throttled_leaders, &settings.throttled_followers);
+        let marks = Marks::of((self.node_id, index), lists, &partition.adding_replicas);
+        match slot {
+            Some(Slot::Online(online)) => {
+                online.configure(Arc::clone(settings), rules(settings, partition));
+                online.mark(marks);
+                online.assign(partition, self.clock.monotonic_ms() as i64);
+                Slot::Online(Arc::clone(online))
+            }
+            Some(Slot::Offline) => Slot::Offline,
+            Some(Slot::NoRoom) if self.has_no_room(&(topic.id, index)) => Slot::NoRoom,
+            _ => {
+                let slot = self.open(topic, index, partition, settings);
+                if let Slot::Online(opened) = &slot {
+                    opened.mark(marks);
+                }
+                slot
+            }
+        }
+    }
+
+    fn open(
+        &self,
+        topic: &TopicImage,
+        index: i32,
+        partition: &PartitionImage,
+        settings: &Arc<TopicSettings>,
+    ) -> Slot {
+        let home = match self.home_of(&(topic.id, index)) {
+            Ok(home) => home,
+            Err(slot) => return slot,
+        };
+        if self.has_lost(&home.log_dir, topic, index, partition) {
+            return Slot::Lost;
+        }
+        let (id, config) = (topic.id.to_string(), settings.log.clone());
+        match home.log_dir.open_log(&topic.name, index, &id, config, self.clock.now_ms()) {
+            Ok((log, report)) => {
+                if report.truncated_bytes > 0 {
+                    tracing::warn!(
+                        topic = %topic.name, partition = index,
+                        "cut {} bytes that had not been acknowledged as durable off the log's end: {}",
+                        report.truncated_bytes, report.reason.as_deref().unwrap_or_default(),
+                    );
+                }
+                let high_watermark = home.log_dir.high_watermark(&topic.name, index);
+                let replica = Replica::open(
+                    self.node_id,
+                    log,
+                    rules(settings, partition),
+                    assignment(partition),
+                    &partition.elr,
+                    high_watermark,
+                    self.clock.monotonic_ms() as i64,
+                );
+                let name = (topic.name.clone(), topic.id, index);
+                let (settings, home) = (Arc::clone(settings), Arc::clone(home));
+                Slot::Online(Arc::new(Partition::new(name, replica, settings, home)))
+            }
+            Err(error) => {
+                tracing::error!(topic = %topic.name, partition = index, "partition is offline: {error}");
+                match error {
+                    OpenError::Disk(error) if error.is_transient() => {
+                        home.gate.refused(&error);
+                        Slot::NoRoom
+                    }
+                    OpenError::Disk(error) if error.leaves_in_doubt() => {
+                        // As with any other write that fails, nothing is written there until the next start, which begins with what is
+                        // on the disk.
+                        home.gate.refused(&error);
+                        Slot::Offline
+                    }
+                    // What cannot be read, or makes no sense, concerns this partition alone; the log says what it is.
+                    _ => Slot::Offline,
+                }
+            }
+        }
+    }
+
+    /// Takes the replicas offline whose log directory has failed since, so that others take over ([`crate::partition::withdrawals`]).
+    /// Where it is the first one the process ends, and does it for all.
+    pub(in crate::partition) fn close_failed(&self) {
+        self.metrics.offline_log_dirs.set(self.directories.offline() as i64);
+        let _applying = self.applied.lock();
+        let view = self.view();
+        let mut next = PartitionsView::clone(&view);
+        let mut count = 0;
+        for topic in view.topics() {
+            let fails = |slot: &Slot| matches!(slot, Slot::Online(of) if self.has_lost_home(of));
+            if !topic.slots.iter().any(fails) {
+                continue;
+            }
+            let slots = topic.slots.iter().map(|slot| match slot {
+                Slot::Online(partition) if self.has_lost_home(partition) => {
+                    partition.take_offline();
+                    count += 1;
+                    Slot::Offline
+                }
+                other => other.clone(),
+            });
+            let slots = slots.collect();
+            next.insert(Arc::new(HostedTopic { name: topic.name.clone(), id: topic.id, slots }));
+        }
+        if count > 0 {
+            tracing::error!(
+                replicas = count,
+                "replicas are offline: their log directory has failed"
+            );
+            self.publish(next);
+        }
+    }
+
+    fn has_lost_home(&self, partition: &Partition) -> bool {
+        let home = partition.home();
+        home.has_failed() && !Arc::ptr_eq(&home, self.directories.first())
+    }
+
+    /// Gives directories to the replicas that have none yet, before their logs are made. One whose log was in a directory that is gone has
+    /// to withdraw first.
+    fn give_places(&self, work: &[(&Arc<TopicImage>, Option<&Arc<HostedTopic>>)]) {
+        let mut new = Vec::new();
+        for (topic, known) in work {
+            for (index, partition) in topic.iter() {
+                let slot = known.and_then(|known| known.slots.get(index as usize));
+                let is_known = matches!(slot, Some(Slot::Online(_) | Slot::Offline));
+                if is_known || !partition.replicas.contains(&self.node_id) {
+                    continue;
+                }
+                let key = (topic.id, index);
+                match self.directories.place(&key) {
+                    Some(Place::In(_) | Place::Closed) => {}
+                    Some(Place::Gone { .. }) if self.misses_log(topic, index, partition) => {}
+                    Some(Place::Gone { .. }) | None => new.push((key, &*topic.name)),
+                }
+            }
+        }
+        if let Err(error) = self.directories.give_places(&new) {
+            tracing::error!("new partitions have no log directory yet: {error}");
+            self.directories.first().gate.refused(&error);
+        }
+    }
+
+    /// The directory in which the replica's log is to be opened; otherwise what the replica is meanwhile.
+    fn home_of(&self, key: &Key) -> Result<&Arc<Directory>, Slot> {
+        let place = self.directories.place(key).ok_or(Slot::NoRoom)?;
+        match self.directories.at(place) {
+            Some(home) if !home.has_failed() => Ok(home),
+            None if place != Place::Closed => Err(Slot::Lost),
+            _ => Err(Slot::Offline),
+        }
+    }
+
+    /// Whether the directory that the replica's log goes to is full.
+    fn has_no_room(&self, key: &Key) -> bool {
+        let home = self.directories.place(key).and_then(|place| self.directories.at(place));
+        home.unwrap_or(self.directories.first()).gate.writes() == Writes::Full
+    }
+
+    /// Removes the logs of replicas that are not this node's any more.
+    fn remove_logs(&self, leaving: &[(Key, Folder)]) {
+        let mut folders: BTreeMap<usize, Vec<Folder>> = BTreeMap::new();
+        for (key, folder) in leaving {
+            match self.directories.place(key) {
+                Some(Place::In(at) | Place::Gone { copy: Some(at) }) => {
+                    folders.entry(at).or_default().push(folder.clone());
+                }
+                // The next start finds it, if the directory is back.
+                Some(Place::Closed | Place::Gone { copy: None }) | None => {}
+            }
+        }
+        for (at, folders) in folders {
+            let directory = &self.directories.open()[at];
+            for error in directory.log_dir.remove_logs(&folders) {
+                tracing::error!("cannot remove a deleted partition: {error}");
+            }
+        }
+        let keys: Vec<Key> = leaving.iter().map(|(key, _)| *key).collect();
+        self.directories.forget(&keys);
+    }
+
+    /// Puts folders aside that belong to no topic of `image`, or to other nodes: of topics that were deleted while this node was
+    /// down, also when there are others of the same names by now, or of a metadata log that was replaced. Their records stay on disk,
+    /// and the checkpoint files say nothing of them any more. A folder that cannot be renamed concerns nobody else.
+    ///
+    /// Of several log directories it finds out which has the log of each replica; where two have one, the other is put aside as well.
+    pub(crate) fn put_strays_aside(&self, image: &MetadataImage) -> Result<(), DiskError> {
+        let mut found: HashMap<Key, Vec<usize>> = HashMap::new();
+        for (at, directory) in self.directories.open().iter().enumerate() {
+            let folders = match self.take_stock(directory, image) {
+                Err(error) if at > 0 => {
+                    tracing::error!("the replicas in {} are offline: {error}", directory.name);
+                    directory.gate.refused(&error);
+                    continue;
+                }
+                folders => folders?,
+            };
+            for folder in folders {
+                if let Some(topic) = image.topic(&folder.topic) {
+                    found.entry((topic.id, folder.partition)).or_default().push(at);
+                }
+            }
+            self.find_left_moves(directory);
+        }
+        if !self.directories.have_notes() {
+            return Ok(());
+        }
+        let replicas = self.replicas_with(image, found);
+        let prefers = |key: &Key, other: usize, noted: usize| {
+            let Some(topic) = image.topic_by_id(&key.0) else { return false };
+            let holds =
+                |at: usize| self.directories.open()[at].log_dir.holds_records(&topic.name, key.1);
+            // Of a replica that nobody counts on, what is in the folder is worth more than what was noted: another disk was in this
+            // one's place for a while.
+            let counts = topic.partition(key.1).is_some_and(|of| counts_on(of, self.node_id));
+            !counts && !holds(noted) && holds(other)
+        };
+        for ((topic_id, partition), at) in self.directories.found(&replicas, prefers)? {
+            let Some(topic) = image.topic_by_id(&topic_id) else { continue };
+            let (directory, id) = (&self.directories.open()[at], topic_id.to_string());
+            tracing::warn!(
+                topic = %topic.name, partition,
+                "another log directory has this replica: its folder in {} is renamed to `…-stray`", directory.name
+            );
+            if let Err(error) = directory.log_dir.put_aside(&topic.name, partition, Some(&id)) {
+                tracing::error!("a folder that does not count stays where it is: {error}");
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes the copies of logs that were to move to this directory, and has them begun anew.
+    fn find_left_moves(&self, directory: &Arc<Directory>) {
+        match directory.log_dir.remove_futures() {
+            Ok(futures) => {
+                for (topic_id, partition) in futures {
+                    if let Ok(topic_id) = topic_id.parse() {
+                        self.moves.were_left((topic_id, partition), directory);
+                    }
+                }
+            }
+            Err(error) => tracing::warn!("copies that nobody wants still take up room: {error}"),
+        }
+    }
+
+    /// Puts one directory's strays aside and gives its other folders.
+    fn take_stock(
+        &self,
+        directory: &Arc<Directory>,
+        image: &MetadataImage,
+    ) -> Result<Vec<Folder>, DiskError> {
+        let (id, log_dir) = (self.node_id, &directory.log_dir);
+        let is_here = |Folder { topic, partition, topic_id }: &Folder| {
+            image.claims(id, topic, *partition, topic_id.as_deref())
+        };
+        let (here, strays): (Vec<_>, Vec<_>) = log_dir.folders()?.into_iter().partition(is_here);
+        for Folder { topic, partition, .. } in &strays {
+            tracing::warn!(%topic, partition, "nothing on this node claims this folder: it is renamed to `…-stray`");
+        }
+        log_dir.forget_others(|topic, partition| image.claims(id, topic, partition, None))?;
+        for error in log_dir.put_all_aside(&strays) {
+            tracing::error!("a folder that nothing claims stays where it is: {error}");
+        }
+        Ok(here)
+    }
+
+    /// All replicas of this node, with the directories that have a folder of theirs, or should have one.
+    fn replicas_with(
+        &self,
+        image: &MetadataImage,
+        mut found: HashMap<Key, Vec<usize>>,
+    ) -> Vec<(Key, Vec<usize>)> {
+        let mut replicas = Vec::new();
+        for topic in image.topics().iter() {
+            for (index, partition) in topic.iter() {
+                if !partition.replicas.contains(&self.node_id) {
+                    continue;
+                }
+                let mut folders = found.remove(&(topic.id, index)).unwrap_or_default();
+                let first = &self.directories.first().log_dir;
+                // Its log was there and is gone, which it has to say before it gets another one.
+                if folders.is_empty() && first.has_lost(&topic.name, index).unwrap_or(false) {
+                    folders.push(0);
+                }
+                replicas.push(((topic.id, index), folders));
+            }
+        }
+        replicas
+    }
+}
+
+/// The topics of `image` that are new or have changed, and those that have logs to open yet; sorted by name.
+fn changed_or_unopened<'a>(
+    old: &PartitionsView,
+    changes: &[TopicChange<'a>],
+    image: &'a MetadataImage,
+) -> Vec<&'a Arc<TopicImage>> {
+    let unopened = old.unopened().filter_map(|topic| image.topic_by_id(&topic.id));
+    let mut topics: Vec<_> = changes.iter().filter_map(|(_, now)| *now).chain(unopened).collect();
+    topics.sort_by(|a, b| a.name.cmp(&b.name));
+    topics.dedup_by_key(|topic| topic.id);
+    topics
+}
+
+/// A topic's rules as they hold for one of its partitions.
+fn rules(settings: &TopicSettings, partition: &PartitionImage) -> Rules {
+    let configured = settings.rules.min_insync_replicas;
+    Rules { min_insync_replicas: partition.effective_min_isr(configured), ..settings.rules }
+}
+
+pub(in crate::partition) fn assignment(partition: &PartitionImage) -> Assignment {
+    Assignment {
+        leader: partition.leader,
+        leader_epoch: partition.leader_epoch,
+        partition_epoch: partition.partition_epoch,
+        replicas: Arc::clone(&partition.replicas),
+        isr: Arc::clone(&partition.isr),
     }
 }

@@ -1,4 +1,10 @@
 //! Which partitions of `__transaction_state` this broker leads, and what their coordinators decide.
+//!
+//! Reads the transactional ids of a partition that this broker leads since now.
+//!
+//! Writes what coordinators decide, and waits until it is committed.
+//!
+//! What producers and administrators ask of the coordinator.
 
 use std::collections::VecDeque;
 use std::future::Future;
@@ -6,12 +12,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use protocol::ErrorCode;
+use protocol::messages::list_transactions_response::TransactionState as Listed;
+use protocol::messages::{ListTransactionsRequest, describe_transactions_response as described};
+use protocol::records::{Batch, BatchBuilder, Compression};
+use protocol::{ErrorCode, Str};
 use quorum::MetadataImage;
 use tokio::sync::{oneshot, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
-use transactions::{Answer, Now, Settings, TRANSACTIONS_TOPIC, TransactionVersion};
+use transactions::coordinator::{End, Write};
+use transactions::transaction::Initialize;
+use transactions::{
+    Answer, Now, Producer, Replay, ReplayError, Settings, TRANSACTIONS_TOPIC, TopicPartition,
+    TransactionVersion,
+};
 
 use super::features::version;
 use super::lanes::Lanes;
@@ -21,7 +35,8 @@ use super::verify::Verification;
 use crate::clock::Clock;
 use crate::config::Configs;
 use crate::image_cell::ImageCell;
-use crate::internal_topics::log::CoordinatorLog;
+use crate::internal_topics::load::{self, LoadError, Replayed, Retries};
+use crate::internal_topics::log::{Committed, CoordinatorLog};
 use crate::internal_topics::slots::{self, SlotState, Slots};
 use crate::metrics::Metrics;
 
@@ -131,7 +146,136 @@ impl TransactionCoordinator {
     pub(crate) fn is_loaded(&self) -> bool {
         self.inner.slots.are_loaded()
     }
+
+    /// Asks the coordinator of a transactional id something, and waits for the answer.
+    async fn ask(
+        &self,
+        transactional_id: &str,
+        ask: impl FnOnce(&mut Coordinator, Asker, Now) -> Vec<Output>,
+    ) -> Result<Answer, ErrorCode> {
+        let inner = &self.inner;
+        let (who, answer) = oneshot::channel();
+        let slot = inner.slot(transactional_id)?;
+        inner.act(&slot, |coordinator, now| ask(coordinator, who, now))?;
+        answer.await.map_err(|_| ErrorCode::NOT_COORDINATOR)
+    }
+
+    /// Gives a transactional id to a producer.
+    ///
+    /// # Errors
+    /// Kafka's code for why it does not get it.
+    pub(crate) async fn init_producer_id(
+        &self,
+        id: &Str,
+        ask: Initialize,
+    ) -> Result<Producer, ErrorCode> {
+        match self.ask(id, |of, who, now| of.init_producer_id(id, ask, who, now)).await? {
+            Answer::Initialized(producer) => producer,
+            _ => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
+        }
+    }
+
+    /// Adds partitions to the transaction of a producer.
+    ///
+    /// # Errors
+    /// Kafka's code for why none was added.
+    pub(crate) async fn add_partitions(
+        &self,
+        id: &Str,
+        producer: Producer,
+        partitions: &[TopicPartition],
+        version: TransactionVersion,
+    ) -> Result<(), ErrorCode> {
+        let asked = self
+            .ask(id, |of, who, now| of.add_partitions(id, producer, partitions, version, who, now));
+        match asked.await? {
+            Answer::Added(added) => added,
+            _ => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
+        }
+    }
+
+    /// Whether partitions take part in the transaction of a producer; one code each.
+    pub(crate) fn verify_partitions(
+        &self,
+        id: &Str,
+        producer: Producer,
+        partitions: &[TopicPartition],
+    ) -> Vec<ErrorCode> {
+        let verified = self.inner.slot(id).and_then(|slot| {
+            slot.with(|served| served.coordinator.verify_partitions(id, producer, partitions))
+        });
+        verified.unwrap_or_else(|error| vec![error; partitions.len()])
+    }
+
+    /// Commits or aborts the transaction of a producer; gives what it goes on with, if that is another epoch.
+    ///
+    /// # Errors
+    /// Kafka's code for why it does not end so.
+    pub(crate) async fn end(&self, id: &Str, end: End) -> Result<Option<Producer>, ErrorCode> {
+        match self.ask(id, |of, who, now| of.end(id, end, who, now)).await? {
+            Answer::Ended(ended) => ended,
+            _ => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
+        }
+    }
+
+    /// Describes a transactional id.
+    pub(crate) fn describe(&self, id: &Str) -> described::TransactionState {
+        let slot = self.inner.slot(id);
+        let state = slot.and_then(|slot| slot.with(|served| served.coordinator.describe(id)));
+        state.unwrap_or_else(|error| described::TransactionState {
+            error_code: error.0,
+            transactional_id: id.clone(),
+            ..Default::default()
+        })
+    }
+
+    /// The transactional ids that this broker coordinates and that pass these filters.
+    ///
+    /// # Errors
+    /// COORDINATOR_LOAD_IN_PROGRESS while some may be missing, here or from the lists of all brokers. `kafka-transactions find-hanging` takes
+    /// the open transactions of a producer that is in no list for ones that nobody ends, and whoever follows it aborts them, although their
+    /// commit may have been acknowledged.
+    pub(crate) fn list(
+        &self,
+        filters: &ListTransactionsRequest,
+        matches: impl Fn(&str) -> bool,
+    ) -> Result<Vec<Listed>, ErrorCode> {
+        let image = self.inner.image();
+        self.inner.follow(&image);
+        if !self.inner.slots.are_led(&image) {
+            return Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
+        }
+        let mut listed = Vec::new();
+        let now = self.inner.now();
+        for slot in self.inner.slots.all() {
+            match slot.with(|served| served.coordinator.list(filters, &matches, now)) {
+                Ok(of_one) => listed.extend(of_one),
+                Err(ErrorCode::NOT_COORDINATOR) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        listed.sort_by(|a, b| a.transactional_id.cmp(&b.transactional_id));
+        Ok(listed)
+    }
 }
+
+/// After this time the partition counts as one that cannot be loaded for now.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+impl Replayed for Replay {
+    type Error = ReplayError;
+
+    fn batch(&mut self, batch: &Batch) -> Vec<ReplayError> {
+        Replay::batch(self, batch)
+    }
+
+    fn concerns_batch(error: &ReplayError) -> bool {
+        matches!(error, ReplayError::Batch(_))
+    }
+}
+
+/// How long after a disk error it is asked again whether the records are committed.
+const ASK_AGAIN: Duration = Duration::from_secs(1);
 
 impl Inner {
     pub(super) fn now(&self) -> Now {
@@ -277,6 +421,98 @@ impl Inner {
                 () = tokio::time::sleep(wait) => {
                     self.act(&slot, Coordinator::wake).ok();
                 }
+            }
+        }
+    }
+
+    /// Loads a partition, however long it takes.
+    pub(super) async fn load(self: Arc<Self>, slot: Arc<Slot>) {
+        let mut retries = Retries::default();
+        loop {
+            match self.read_committed(&slot).await {
+                Ok(replay) => return self.serve(&slot, replay),
+                Err(error) if !retries.wait(&slot, "transactional ids", &error).await => return,
+                Err(_) => {}
+            }
+        }
+    }
+
+    async fn read_committed(&self, slot: &Slot) -> Result<Replay, LoadError> {
+        let partition = slot.led.partition;
+        let meanwhile = async {
+            slot.fail();
+            tracing::warn!(
+                partition,
+                "too few replicas are in sync to commit what the leader before has written; until then its transactional ids are not served"
+            );
+            Ok(())
+        };
+        load::wait_until_committed(&*self.log, slot.led, PATIENCE, meanwhile).await?;
+        let (replay, skipped) =
+            load::read(&self.log, slot.led, self.load_bytes, Replay::default()).await?;
+        if skipped > 0 {
+            self.metrics.skipped_transaction_records.inc_by(skipped);
+            tracing::warn!(partition, skipped, "records of transactional ids could not be read");
+        }
+        Ok(replay)
+    }
+
+    /// Appends records as one batch; gives the offset of the first. The coordinator hears of them once more when they are committed, and
+    /// before if that is not so in time.
+    ///
+    /// # Errors
+    /// Nothing was appended.
+    pub(super) fn append(
+        self: &Arc<Self>,
+        slot: &Arc<Slot>,
+        write: &Write,
+    ) -> Result<i64, ErrorCode> {
+        let now_ms = self.clock.now_ms();
+        let mut batch = BatchBuilder::new(Compression::None);
+        for (key, value) in &write.records {
+            batch
+                .append(now_ms, Some(key), value.as_deref(), &[])
+                .map_err(|_| ErrorCode::INVALID_REQUEST)?;
+        }
+        let batch = batch.build().map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)?;
+        let appended = self.log.append(slot.led, batch, None, now_ms).inspect_err(|error| {
+            let partition = slot.led.partition;
+            tracing::debug!(partition, error = error.name(), "transactional ids are not written");
+        })?;
+        let end_offset = appended.base_offset + write.records.len() as i64;
+        let (inner, slot, write) = (Arc::clone(self), Arc::clone(slot), write.id);
+        // In a task of its own: what is in the log must come into memory even if the client goes away.
+        self.spawn(async move {
+            let mut committed = appended.committed;
+            let waited = tokio::time::timeout(inner.write_timeout, &mut committed).await.ok();
+            if waited != Some(Ok(())) {
+                let error = waited.and_then(Result::err).unwrap_or(ErrorCode::REQUEST_TIMED_OUT);
+                inner.act(&slot, |of, _| of.timed_out(write, error)).ok();
+                if !inner.is_committed_late(&slot, waited.is_none().then_some(committed)).await {
+                    return;
+                }
+            }
+            inner.act(&slot, |of, now| of.committed(end_offset, now)).ok();
+        });
+        Ok(appended.base_offset)
+    }
+
+    /// Asks until everything in the log is committed; `false`: somebody else leads it.
+    async fn is_committed_late(&self, slot: &Slot, first: Option<Committed>) -> bool {
+        if let Some(committed) = first
+            && committed.await.is_ok()
+        {
+            return true;
+        }
+        loop {
+            tokio::time::sleep(ASK_AGAIN).await;
+            if slot.is_gone() {
+                return false;
+            }
+            if let Ok(committed) = self.log.wait_until_committed(slot.led)
+                && committed.await.is_ok()
+            {
+                return true;
             }
         }
     }

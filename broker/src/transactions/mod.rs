@@ -2,11 +2,8 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | [`coordinator`] | follows which partitions of `__transaction_state` are led here; carries out what their coordinators decide |
+//! | [`coordinator`] | follows which partitions of `__transaction_state` are led here; carries out what their coordinators decide; reads a partition when its leadership begins; appends records, and waits until they are committed; what producers and administrators ask |
 //! | [`features`] | whether and how the cluster's brokers can have transactions |
-//! | [`requests`] | what producers and administrators ask |
-//! | [`write`] | appends records, and waits until they are committed |
-//! | [`load`] | reads a partition when its leadership begins |
 //! | [`markers`] | brings the end of transactions to the leaders of their partitions |
 //! | [`verify`] | asks coordinators whether partitions that are led here take part in a transaction |
 //! | [`asking`] | asks until the answer counts |
@@ -23,12 +20,9 @@ mod asking;
 mod coordinator;
 mod features;
 mod lanes;
-mod load;
 mod markers;
 mod others;
-mod requests;
 mod verify;
-mod write;
 
 pub(crate) use coordinator::TransactionCoordinator;
 pub(crate) use features::{OFF, TRANSACTIONS_MIN_ISR, are_off, transactions_min_isr};

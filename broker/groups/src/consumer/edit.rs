@@ -1,15 +1,17 @@
-use std::collections::BTreeSet;
+//! What the members' regular expressions match.
+//!
+//! The target assignment: what each member is to have.
+use std::collections::{BTreeSet, HashMap};
 
 use protocol::messages::ConsumerGroupHeartbeatResponse;
 use protocol::{ErrorCode, Str};
 
-use super::change::Change;
-use super::group::ConsumerGroup;
+use super::group::{Change, ConsumerGroup, Matches};
 use super::member::MemberState;
 use super::memory::Memory;
 use super::settings::ConsumerConfigs;
 use super::topics::{self, Topics};
-use crate::assignors::Assignor;
+use crate::assignors::{Assignor, Candidate, Partitions, Subject};
 use crate::machine::Now;
 
 /// A decision about a group while it is made: what changes in memory is written down, or undone as a whole.
@@ -140,4 +142,111 @@ impl<'a> Edit<'a> {
             self.make(Change::Matches(regex, None));
         }
     }
+}
+
+/// How long after an answer the next question is put at the earliest: each costs a look at all topics.
+const MIN_INTERVAL_MS: i64 = 10_000;
+
+impl Edit<'_> {
+    /// Asks what the group's expressions match, when that is not known or may have changed.
+    pub(super) fn look_for_matches(&mut self) {
+        let regexes = &self.group.counts.regexes;
+        if regexes.is_empty() || self.memory.is_matching {
+            return;
+        }
+        // All are looked up at once, so the first speaks for the others.
+        let matches = &self.group.matches;
+        let known = regexes.keys().find_map(|regex| matches.get(regex));
+        let age_ms = known.map_or(i64::MAX, |known| self.world.now.wall_ms - known.looked_ms);
+        if (0..=MIN_INTERVAL_MS).contains(&age_ms) {
+            return;
+        }
+        let is_old = regexes.keys().any(|regex| !matches.contains_key(regex))
+            || known.is_some_and(|known| known.version < self.world.topics.last_created())
+            || !(0..=self.world.configs.all.regex_refresh_interval_ms).contains(&age_ms);
+        if is_old {
+            self.question = Some(regexes.keys().cloned().collect());
+        }
+    }
+
+    /// Takes the answer: each expression with the topics that it matches at this offset of the metadata log.
+    pub(crate) fn matched(&mut self, found: Vec<(Str, BTreeSet<Str>)>, version: i64) {
+        let mut has_changed = false;
+        for (regex, topics) in found {
+            if !self.group.counts.regexes.contains_key(&regex) {
+                continue;
+            }
+            let known = self.group.matches.get(&regex);
+            // Who has changed to an expression that was not known has given up what it read, which the target still gives it.
+            has_changed |= known.is_none_or(|known| known.topics != topics);
+            let matches = Matches { topics, version, looked_ms: self.world.now.wall_ms };
+            self.make(Change::Matches(regex, Some(matches)));
+        }
+        if has_changed || self.has_new_topics() {
+            self.begin_epoch();
+        }
+    }
+
+    /// Makes a new target assignment when the group has changed; but soon after the last one it waits for more changes.
+    pub(super) fn update_target(&mut self) {
+        let (group, now_ms) = (&*self.group, self.world.now.wall_ms);
+        if group.assignment_epoch >= group.epoch || self.waits_for_changes() {
+            return;
+        }
+        let epoch = group.epoch;
+        for (id, target) in targets(group, self.assignor(), self.world.topics) {
+            if self.group.target.get(&id) != Some(&target) {
+                self.make(Change::Target(id, Some(target)));
+            }
+        }
+        self.make(Change::Assignment(Some((epoch, now_ms))));
+    }
+
+    /// Whether the last target assignment is so young that a new one has to wait.
+    pub(super) fn waits_for_changes(&self) -> bool {
+        let assigned_ms = self.group.assigned_ms;
+        let interval_ms = self.world.configs.assignment_interval_ms(self.id);
+        // A clock that was set back does not stop it.
+        let since_ms = u64::try_from(self.world.now.wall_ms - assigned_ms).unwrap_or(u64::MAX);
+        // Who comes first into an empty group has nothing to read until then.
+        !self.group.target.is_empty() && assigned_ms != 0 && since_ms < interval_ms
+    }
+}
+
+/// Members with the same subscription by names and by an expression.
+type Subscription<'a> = (&'a BTreeSet<Str>, Option<&'a Str>);
+
+fn targets(
+    group: &ConsumerGroup,
+    assignor: Assignor,
+    topics: &dyn Topics,
+) -> Vec<(Str, Partitions)> {
+    let mut subject = Subject::default();
+    let mut places: HashMap<&Str, usize> = HashMap::new();
+    for name in group.topics() {
+        if let Some(topic) = topics.by_name(name) {
+            places.insert(name, subject.topics.len());
+            subject.topics.push((topic.id, usize::try_from(topic.partitions).unwrap_or(0)));
+        }
+    }
+    let mut subscriptions: HashMap<Subscription<'_>, usize> = HashMap::new();
+    let none = Partitions::new();
+    for (id, member) in &group.members {
+        let key = (&member.profile.topics, member.profile.regex.as_ref());
+        let subscription = *subscriptions.entry(key).or_insert_with(|| {
+            let matches = key.1.and_then(|regex| group.matches.get(regex));
+            let names = key.0.iter().chain(matches.into_iter().flat_map(|matches| &matches.topics));
+            let subscribed: BTreeSet<usize> =
+                names.filter_map(|name| places.get(name)).copied().collect();
+            subject.subscriptions.push(subscribed.into_iter().collect());
+            subject.subscriptions.len() - 1
+        });
+        subject.members.push(Candidate {
+            id,
+            instance_id: member.profile.instance_id.as_ref(),
+            subscription,
+            target: group.target.get(id).unwrap_or(&none),
+        });
+    }
+    group.members.keys().cloned().zip(assignor.assign(&subject)).collect()
 }

@@ -1,9 +1,15 @@
+//! Which members may commit and read offsets.
+//!
+//! ConsumerGroupDescribe.
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use protocol::{Str, Uuid};
+use protocol::messages::consumer_group_describe_response::{
+    Assignment, DescribedGroup, Member as DescribedMember, TopicPartitions,
+};
+use protocol::{ErrorCode, Str, Uuid};
 
-use super::change::Change;
-use super::member::{Member, Profile, Progress};
+use super::member::{LEAVING, Member, Profile, Progress};
+use super::topics::Topics;
 use crate::assignors::Partitions;
 
 /// A consumer group as its records say.
@@ -78,6 +84,9 @@ impl ConsumerState {
         }
     }
 }
+
+/// `AuthorizedOperations` when nobody has asked for them.
+const NOT_ASKED: i32 = i32::MIN;
 
 impl ConsumerGroup {
     /// Looks at all members.
@@ -207,6 +216,88 @@ impl ConsumerGroup {
         own(&mut self.owners, id, &member.progress);
         self.members.insert(id.clone(), member);
     }
+
+    /// Whether a member may commit offsets of these partitions. One that has not heard of its new epoch yet may, for partitions that it had
+    /// before and has not given back.
+    ///
+    /// # Errors
+    /// [`ErrorCode::STALE_MEMBER_EPOCH`] and others: why not.
+    pub(crate) fn check_commit(
+        &self,
+        (member_id, epoch): (&str, i32),
+        knows_epochs: bool,
+        mut partitions: impl Iterator<Item = (Uuid, i32)>,
+    ) -> Result<(), ErrorCode> {
+        if epoch < 0 && self.members.is_empty() {
+            // An administrator, or a consumer that assigns itself.
+            return Ok(());
+        }
+        let member = self.members.get(member_id).ok_or(ErrorCode::UNKNOWN_MEMBER_ID)?;
+        if !member.is_classic() && !knows_epochs {
+            return Err(ErrorCode::UNSUPPORTED_VERSION);
+        }
+        let had = |(topic, partition): (Uuid, i32)| {
+            member.assigned_in(&topic, partition).is_some_and(|assigned| assigned <= epoch)
+        };
+        if epoch == member.progress.epoch || (epoch < member.progress.epoch && partitions.all(had))
+        {
+            return Ok(());
+        }
+        Err(stale(member))
+    }
+
+    /// Whether a member may read the group's offsets. Who does not say that it is one may.
+    ///
+    /// # Errors
+    /// As [`ConsumerGroup::check_commit`].
+    pub(crate) fn check_fetch(&self, member_id: Option<&str>, epoch: i32) -> Result<(), ErrorCode> {
+        if member_id.is_none() && epoch < 0 {
+            return Ok(());
+        }
+        let member = member_id.and_then(|id| self.members.get(id));
+        let member = member.ok_or(ErrorCode::UNKNOWN_MEMBER_ID)?;
+        if epoch == member.progress.epoch { Ok(()) } else { Err(stale(member)) }
+    }
+
+    /// The group for ConsumerGroupDescribe. `assignor` is that of groups whose members do not ask for one.
+    pub(crate) fn describe(
+        &self,
+        id: &Str,
+        assignor: &'static str,
+        topics: &dyn Topics,
+    ) -> DescribedGroup {
+        let member = |(member_id, member): (&Str, &Member)| {
+            let (profile, progress) = (&member.profile, &member.progress);
+            let assigned = progress.assigned.iter();
+            let assigned = assigned.map(|(topic, of)| (topic, of.keys().copied().collect()));
+            let target = self.target.get(member_id).into_iter().flatten();
+            let target = target.map(|(topic, of)| (topic, of.iter().copied().collect()));
+            DescribedMember {
+                member_id: member_id.clone(),
+                instance_id: profile.instance_id.clone(),
+                rack_id: profile.rack_id.clone(),
+                member_epoch: progress.epoch,
+                client_id: profile.client_id.clone(),
+                client_host: profile.client_host.clone(),
+                subscribed_topic_names: profile.topics.iter().cloned().collect(),
+                subscribed_topic_regex: profile.regex.clone(),
+                assignment: assignment(assigned, topics),
+                target_assignment: assignment(target, topics),
+                member_type: if member.is_classic() { 0 } else { 1 },
+            }
+        };
+        DescribedGroup {
+            error_code: ErrorCode::NONE.0,
+            error_message: None,
+            group_id: id.clone(),
+            group_state: self.state().name().into(),
+            group_epoch: self.epoch,
+            assignment_epoch: self.assignment_epoch,
+            assignor_name: self.wanted_assignor().cloned().unwrap_or(assignor.into()),
+            members: self.members.iter().map(member).collect(),
+            authorized_operations: NOT_ASKED,
+        }
+    }
 }
 
 /// Who has a partition, or has not given it back yet.
@@ -244,5 +335,80 @@ impl Counts {
             self.classic = if is_there { self.classic + 1 } else { self.classic - 1 };
             classic.protocols.iter().for_each(|(name, _)| count(&mut self.protocols, name));
         }
+    }
+}
+
+/// What one record says about a consumer group; `None` is a tombstone.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Change {
+    /// The group's epoch and the hash of its topics. Without them there is no group.
+    Group(Option<(i32, i64)>),
+    /// Whether there is a record of the group's topics as Kafka wrote it before 4.1.
+    OldMetadata(bool),
+    /// The epoch of the target assignment, and when that was made.
+    Assignment(Option<(i32, i64)>),
+    /// What a member is to have.
+    Target(Str, Option<Partitions>),
+    /// What a regular expression matches.
+    Matches(Str, Option<Matches>),
+    /// What a member says about itself.
+    Profile(Str, Option<Box<Profile>>),
+    /// How far a member has come.
+    Progress(Str, Option<Progress>),
+}
+
+impl Change {
+    /// Whether it only deletes something.
+    pub(super) fn is_tombstone(&self) -> bool {
+        matches!(
+            self,
+            Self::Group(None)
+                | Self::OldMetadata(false)
+                | Self::Assignment(None)
+                | Self::Target(_, None)
+                | Self::Matches(_, None)
+                | Self::Profile(_, None)
+                | Self::Progress(_, None)
+        )
+    }
+}
+
+impl Progress {
+    /// That of a member of which only the last record is still to be deleted.
+    pub(super) fn left() -> Self {
+        Self { epoch: LEAVING, previous_epoch: LEAVING, ..Self::default() }
+    }
+}
+
+/// Clients of the classic protocol know the error by another code.
+fn stale(member: &Member) -> ErrorCode {
+    if member.is_classic() { ErrorCode::ILLEGAL_GENERATION } else { ErrorCode::STALE_MEMBER_EPOCH }
+}
+
+/// Topics that were deleted are left out: they have no name any more.
+fn assignment<'a>(
+    partitions: impl Iterator<Item = (&'a Uuid, Vec<i32>)>,
+    topics: &dyn Topics,
+) -> Assignment {
+    let names: BTreeMap<Str, TopicPartitions> = partitions
+        .filter_map(|(topic_id, partitions)| {
+            let topic_name = topics.by_id(topic_id)?.name;
+            Some((
+                topic_name.clone(),
+                TopicPartitions { topic_id: *topic_id, topic_name, partitions },
+            ))
+        })
+        .collect();
+    Assignment { topic_partitions: names.into_values().collect() }
+}
+
+/// The answer for a group that there is not.
+pub(crate) fn no_group(id: &Str) -> DescribedGroup {
+    DescribedGroup {
+        error_code: ErrorCode::GROUP_ID_NOT_FOUND.0,
+        error_message: Some(format!("Group {id} is not a consumer group.").into()),
+        group_id: id.clone(),
+        authorized_operations: NOT_ASKED,
+        ..DescribedGroup::default()
     }
 }

@@ -8,7 +8,7 @@
 //! |---|---|
 //! | [`group`] | a group as its records say: they are the only way to change it |
 //! | [`edit`] | a decision, with the records that say it |
-//! | [`admit`], [`heartbeat`], [`matches`], [`target`] | the steps of a heartbeat |
+//! | [`heartbeat`] | the steps of a heartbeat |
 //! | [`classic`] | members that still use the classic protocol, while a group changes from one to the other |
 //! | [`reconcile`] | how a member goes towards its target |
 //! | [`record`] | Kafka's formats |
@@ -20,41 +20,33 @@
 //!
 //! Source: Kafka's `GroupMetadataManager`, `CurrentAssignmentBuilder` and `TargetAssignmentBuilder`; KIP-848, KIP-345, KIP-1101.
 
-mod admit;
-mod change;
 mod classic;
-mod convert;
-mod describe;
 mod edit;
 mod group;
 mod heartbeat;
-mod matches;
 mod member;
 mod memory;
-mod offsets;
 mod reconcile;
 pub(crate) mod record;
 mod settings;
-mod target;
 mod topics;
 
 use protocol::{EncodeError, Str};
 
-pub use change::Change;
-pub use group::{ConsumerGroup, ConsumerState, Matches};
+use crate::record::KeyValue;
+
+pub use group::{Change, ConsumerGroup, ConsumerState, Matches};
 pub use heartbeat::{ConsumerHeartbeat, unserved_consumer};
 pub use member::{AWAY, Classic, LEAVING, Member, MemberState, Owned, Profile, Progress};
 pub use settings::{ConsumerConfigs, ConsumerSettings, GroupConfigs, Migration};
 pub use topics::{Topic, Topics};
 
-pub(crate) use admit::{NO_MEMBER, UNKNOWN_STATE, check};
-pub(crate) use convert::{Convert, convert, revert};
-pub(crate) use describe::no_group;
+pub(crate) use classic::{Convert, convert, revert};
 pub(crate) use edit::{Edit, Refusal, World};
+pub(crate) use group::no_group;
+pub(crate) use heartbeat::{NO_MEMBER, UNKNOWN_STATE, check};
 pub(crate) use memory::Memory;
 pub(crate) use topics::{NoTopics, hash as topics_hash};
-
-use crate::record::KeyValue;
 
 /// A group as its coordinator holds it.
 #[derive(Debug, Default)]

@@ -21,8 +21,7 @@ use protocol::messages::{
 };
 use protocol::{DecodeError, Decoder, EncodeError, Message, Str};
 
-use super::change::Change;
-use super::group::Matches;
+use super::group::{Change, Matches};
 use super::member::{Classic, MemberState, Owned, Profile, Progress};
 use crate::assignors::Partitions;
 use crate::record::{KeyValue, decode_versioned, encode};

@@ -1,9 +1,42 @@
 //! What members ask of a [`Coordinator`].
+//!
+//! What members of consumer groups ask of a [`Coordinator`].
+//!
+//! Members that use the classic protocol in a consumer group, see [`crate::consumer`].
+//!
+//! Groups that change their protocol with a decision.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use protocol::messages::ConsumerGroupHeartbeatResponse;
+use protocol::messages::consumer_group_describe_response::DescribedGroup;
 use protocol::{ErrorCode, Str};
 
-use super::{Answer, Coordinator, Output};
-use crate::machine::{Join, JoinAnswer, Leaving, Now, Sync, SyncAnswer};
+use super::decisions::{Purpose, Reply};
+use super::{Answer, Coordinator, Output, WriteId};
+use crate::consumer::{
+    self, AWAY, Change, ConsumerConfigs, ConsumerHeartbeat, Convert, LEAVING, NO_MEMBER, Refusal,
+    Topics,
+};
+use crate::machine::{Group, Join, JoinAnswer, Leaving, Now, State, Sync, SyncAnswer};
+use crate::record::{self, KeyValue};
+use crate::shard::Protocol;
+use crate::subscription::CONSUMER;
+
+pub(super) const TOO_MANY_GROUPS: Refusal =
+    Refusal(ErrorCode::COORDINATOR_NOT_AVAILABLE, "There are too many groups.");
+
+/// What [`crate::refusal`] makes of it that a batch is too large.
+pub(super) const TOO_LARGE: ErrorCode = ErrorCode::INVALID_COMMIT_OFFSET_SIZE;
+
+/// A consumer group that becomes a classic one.
+#[derive(Debug)]
+pub(super) struct Reverted {
+    group: Group,
+    /// The decision without that.
+    changes: Vec<Change>,
+}
 
 impl<W> Coordinator<W> {
     /// A member joins; `who` is answered after the rebalance. The request's id is given here.
@@ -89,6 +122,328 @@ impl<W> Coordinator<W> {
         let mut out = vec![Output::Answer(who, Answer::Left(Ok(codes)))];
         self.carry_out(group_id, effects, now, &mut out);
         out
+    }
+
+    /// Other topics exist, or have other partitions. Groups notice with their members' next heartbeats.
+    pub fn set_topics(&mut self, topics: Arc<dyn Topics>) {
+        self.topics = topics;
+        self.topics_version += 1;
+    }
+
+    /// Consumer groups have other configs now; they count from the members' next heartbeats on.
+    pub fn set_configs(&mut self, configs: Arc<ConsumerConfigs>) {
+        self.consumers = configs;
+    }
+
+    /// A ConsumerGroupHeartbeat; `who` is answered when what it changes is committed. Whether a regular expression is valid is to be
+    /// checked before.
+    pub fn consumer_heartbeat(
+        &mut self,
+        beat: &ConsumerHeartbeat,
+        who: W,
+        now: Now,
+    ) -> Vec<Output<W>> {
+        let (request, mut out) = (&beat.request, Vec::new());
+        let group_id = Str::copy(&request.group_id);
+        let refuse = |who, refusal: Refusal| {
+            vec![Output::Answer(who, Answer::Heartbeat(refusal.response()))]
+        };
+        if let Err(refusal) = consumer::check(beat, &self.consumers.all.assignors) {
+            return refuse(who, refusal);
+        }
+        let members = match self.open(&group_id, request.member_epoch, now) {
+            Ok(members) => members,
+            Err(refusal) => return refuse(who, refusal),
+        };
+        let decision = self.decide(&group_id, now, |edit| match request.member_epoch {
+            0 => {
+                if let Some((generation, members)) = members {
+                    edit.adopt(generation, members);
+                }
+                edit.heartbeat(beat)
+            }
+            LEAVING | AWAY => edit.leave(request).map(|()| ConsumerGroupHeartbeatResponse {
+                member_id: Some(Str::copy(&request.member_id)),
+                member_epoch: request.member_epoch,
+                ..ConsumerGroupHeartbeatResponse::default()
+            }),
+            _ => edit.heartbeat(beat),
+        });
+        let response = match decision.result {
+            Ok(response) => response,
+            Err(refusal) => return refuse(who, refusal),
+        };
+        let member_id = response.member_id.clone().unwrap_or_default();
+        let answer = Answer::Heartbeat(response);
+        let reply = Reply { who, group_id: group_id.clone(), member_id, answer };
+        self.write_decision(&group_id, decision.changes, Some(reply), now, &mut out);
+        if let Some(regexes) = decision.question
+            && let Some(consumer) = self.consumer(&group_id)
+        {
+            consumer.memory.is_matching = true;
+            out.push(Output::Match(group_id.clone(), regexes));
+        }
+        self.schedule(&group_id, &mut out);
+        out
+    }
+
+    /// The answer to [`Output::Match`]: each expression with the names of the topics that it matches, out of all that existed at this
+    /// offset of the metadata log. Without any when that cannot be found out; it is asked again then.
+    pub fn matched(
+        &mut self,
+        group_id: &Str,
+        found: Vec<(Str, BTreeSet<Str>)>,
+        version: i64,
+        now: Now,
+    ) -> Vec<Output<W>> {
+        let mut out = Vec::new();
+        let Some(consumer) = self.consumer(group_id) else { return out };
+        consumer.memory.is_matching = false;
+        if consumer.latest.is_some() && !found.is_empty() {
+            let decision = self.decide(group_id, now, |edit| {
+                edit.matched(found, version);
+                Ok(())
+            });
+            self.write_decision(group_id, decision.changes, None, now, &mut out);
+        }
+        out
+    }
+
+    /// A group for ConsumerGroupDescribe.
+    pub fn describe_consumers(&self, group_id: &Str) -> DescribedGroup {
+        let group = self.cell(group_id).and_then(|cell| cell.consumer_group());
+        let assignor = self.consumers.all.assignors.first().map_or("", |first| first.name());
+        group.map_or_else(
+            || consumer::no_group(group_id),
+            |group| group.describe(group_id, assignor, &*self.topics),
+        )
+    }
+
+    /// Whether the sender of an OffsetFetch may have the offsets of a group. Who does not say that it is a member may.
+    ///
+    /// # Errors
+    /// [`ErrorCode::STALE_MEMBER_EPOCH`] and others: why not.
+    pub fn check_fetch(
+        &self,
+        group_id: &str,
+        member_id: Option<&str>,
+        epoch: i32,
+    ) -> Result<(), ErrorCode> {
+        let Some(cell) = self.cell(group_id) else { return Ok(()) };
+        match (cell.consumer_group(), cell.streams_group()) {
+            (Some(group), _) => group.check_fetch(member_id, epoch),
+            (None, Some(group)) => group.check_fetch(member_id, epoch),
+            (None, None) => Ok(()),
+        }
+    }
+
+    /// Makes sure that there can be a consumer group, for a member that joins or one that is in it. Gives the members of a classic
+    /// group, which it takes over, with their generation.
+    fn open(
+        &mut self,
+        group_id: &Str,
+        member_epoch: i32,
+        now: Now,
+    ) -> Result<Option<(i32, Vec<Convert>)>, Refusal> {
+        let no_group = |message| Err(Refusal(ErrorCode::GROUP_ID_NOT_FOUND, message));
+        if self.cell(group_id).is_some_and(|cell| cell.latest().is_some()) {
+            return Ok(None);
+        }
+        if member_epoch > 0 {
+            // It was taken out before the group became a classic one, or nothing was left of it. Kafka's consumer ends if there is no group.
+            return Err(NO_MEMBER);
+        }
+        if member_epoch < 0 {
+            return no_group("There is no such consumer group.");
+        }
+        if self.has_streams_members(group_id) {
+            return no_group("The group has members that use the streams protocol.");
+        }
+        let cell = self.shard.get_or_create(group_id, now).ok_or(TOO_MANY_GROUPS)?;
+        if cell.group.state() == State::Empty {
+            return Ok(None);
+        }
+        let all = &self.consumers.all;
+        let is_consumer = cell.group.protocol_type().is_some_and(|kind| *kind == *CONSUMER);
+        if !all.migration.upgrades() || !is_consumer || cell.group.members().len() > all.max_size {
+            return no_group("The group has members that use the classic protocol.");
+        }
+        let members = consumer::convert(&cell.group, &*self.topics)?;
+        Ok(Some((cell.group.generation(), members)))
+    }
+
+    /// Whether a group has members by the new protocol.
+    pub(super) fn has_consumers(&self, group_id: &str) -> bool {
+        let latest = self.cell(group_id).and_then(|cell| cell.latest());
+        latest.is_some_and(|group| !group.members.is_empty())
+    }
+
+    /// A consumer group or streams group that nobody is in gives way to a classic one when that has a member. Whoever has only been given
+    /// an id may not come back with it.
+    pub(super) fn close_empty_group(&mut self, group_id: &Str) -> Vec<Output<W>> {
+        let cell = self.cell(group_id).filter(|cell| cell.group.state() != State::Empty);
+        let tombstones = cell.and_then(|cell| cell.tombstones_besides(Protocol::Classic).ok());
+        let Some(tombstones) = tombstones.filter(|tombstones| !tombstones.is_empty()) else {
+            return Vec::new();
+        };
+        vec![self.write(tombstones, Purpose::Expiry)]
+    }
+
+    pub(super) fn join_consumers(
+        &mut self,
+        group_id: &Str,
+        join: &Join,
+        who: W,
+        now: Now,
+    ) -> Vec<Output<W>> {
+        let mut out = Vec::new();
+        if !self.settings.allows_session(join.session_timeout_ms) {
+            let error = ErrorCode::INVALID_SESSION_TIMEOUT;
+            let answer = Answer::Joined(JoinAnswer::error(join.member_id.clone(), error));
+            return vec![Output::Answer(who, answer)];
+        }
+        let decision = self.decide(group_id, now, |edit| edit.join_classic(join));
+        match decision.result {
+            Ok(answer) => {
+                let member_id = answer.member_id.clone();
+                let answer = Answer::Joined(answer);
+                let reply = Reply { who, group_id: group_id.clone(), member_id, answer };
+                self.write_decision(group_id, decision.changes, Some(reply), now, &mut out);
+            }
+            Err(Refusal(error, _)) => {
+                let answer = JoinAnswer::error(join.member_id.clone(), error);
+                out.push(Output::Answer(who, Answer::Joined(answer)));
+            }
+        }
+        self.schedule(group_id, &mut out);
+        out
+    }
+
+    pub(super) fn sync_consumers(
+        &mut self,
+        group_id: &Str,
+        sync: &Sync,
+        who: W,
+        now: Now,
+    ) -> Vec<Output<W>> {
+        let mut out = Vec::new();
+        let decision = self.decide(group_id, now, |edit| Ok(edit.sync_classic(sync)));
+        let answer = decision.result.unwrap_or_else(|Refusal(error, _)| Err(error));
+        let answer = Answer::Synced(answer.unwrap_or_else(SyncAnswer::error));
+        let member_id = Str::copy(&sync.member_id);
+        let reply = Reply { who, group_id: group_id.clone(), member_id, answer };
+        self.write_decision(group_id, decision.changes, Some(reply), now, &mut out);
+        self.schedule(group_id, &mut out);
+        out
+    }
+
+    pub(super) fn heartbeat_consumers(
+        &mut self,
+        group_id: &Str,
+        member: (&str, Option<&str>),
+        generation: i32,
+        now: Now,
+    ) -> ErrorCode {
+        let decision = self.decide(group_id, now, |edit| Ok(edit.beat_classic(member, generation)));
+        let result = decision.result.unwrap_or_else(|Refusal(error, _)| Err(error));
+        result.err().unwrap_or(ErrorCode::NONE)
+    }
+
+    pub(super) fn leave_consumers(
+        &mut self,
+        group_id: &Str,
+        leaving: &[Leaving],
+        who: W,
+        now: Now,
+    ) -> Vec<Output<W>> {
+        let mut out = Vec::new();
+        let decision = self.decide(group_id, now, |edit| Ok(edit.leave_classic(leaving)));
+        let answer = Answer::Left(decision.result.map_err(|Refusal(error, _)| error));
+        // There may be several of them, and none is in the group any more.
+        let reply = Reply { who, group_id: group_id.clone(), member_id: Str::EMPTY, answer };
+        self.write_decision(group_id, decision.changes, Some(reply), now, &mut out);
+        self.schedule(group_id, &mut out);
+        out
+    }
+
+    /// Ends a consumer group whose last member with the new protocol has gone: the others go on with the classic one. Gives the record of that,
+    /// which belongs into the same batch as the changes.
+    pub(super) fn revert(
+        &mut self,
+        group_id: &Str,
+        changes: &mut Vec<Change>,
+        now: Now,
+    ) -> Option<(Box<Reverted>, KeyValue)> {
+        let (allowed, max_size) =
+            (self.consumers.all.migration.downgrades(), self.settings.max_size);
+        let topics = Arc::clone(&self.topics);
+        let consumer = self.consumer(group_id)?;
+        let too_many = consumer.memory.too_many.unwrap_or(usize::MAX);
+        let group = consumer.latest.as_ref().filter(|group| {
+            let count = group.members.len();
+            allowed && group.is_classic() && count <= max_size && count < too_many
+        })?;
+        // Its members go on in the epoch that they know, not in one that this decision has begun.
+        let begun = changes.iter().find_map(|change| match change {
+            Change::Group(Some((epoch, _))) => Some(epoch - 1),
+            _ => None,
+        });
+        let generation = begun.unwrap_or(group.epoch);
+        let reverted = consumer::revert(group, (group_id, generation), &*topics, now);
+        let record = record::group_record(&reverted).ok()?;
+        let decided = changes.clone();
+        changes.extend(group.removal());
+        for id in consumer.latest.take().iter().flat_map(|group| group.members.keys()) {
+            consumer.memory.timers.forget(id);
+        }
+        Some((Box::new(Reverted { group: reverted, changes: decided }), record))
+    }
+
+    /// The partition does not take the batch of a decision. If the group was to become a classic one with it, it stays as it is, and the rest
+    /// of the decision is written; `None`: it was not.
+    pub(super) fn keep_protocol(&mut self, write: WriteId, now: Now) -> Option<Vec<Output<W>>> {
+        let is_change = |of: &Purpose<W>| matches!(of, Purpose::Decision { reverted: Some(_), .. });
+        let purpose = self.writes.get(&write).is_some_and(is_change);
+        let purpose = purpose.then(|| self.writes.remove(&write)).flatten();
+        let Some(Purpose::Decision { id, reply, reverted: Some(reverted), .. }) = purpose else {
+            return None;
+        };
+        self.undo_to(&id, &reverted.changes, now);
+        if let Some(consumer) = self.consumer(&id) {
+            consumer.memory.too_many = consumer.latest.as_ref().map(|group| group.members.len());
+        }
+        if let Some((reply, cell)) = reply.as_ref().zip(self.shard.cells.get_mut(&id)) {
+            cell.pending.answered(&reply.member_id);
+        }
+        let mut out = Vec::new();
+        self.write_decision(&id, reverted.changes, reply, now, &mut out);
+        Some(out)
+    }
+
+    /// A decision is in the log. If the group has another protocol with it, whoever waits is told to join again.
+    pub(super) fn change_protocol(
+        &mut self,
+        group_id: &Str,
+        write: WriteId,
+        now: Now,
+        out: &mut Vec<Output<W>>,
+    ) {
+        let reverted = match self.writes.get_mut(&write) {
+            Some(Purpose::Decision { reverted, .. }) => reverted.take(),
+            _ => None,
+        };
+        let Some(cell) = self.shard.cells.get_mut(group_id) else { return };
+        let mut effects = Vec::new();
+        if let Some(reverted) = reverted {
+            cell.group = reverted.group;
+            cell.group.restart(&self.settings, now, &mut effects);
+        } else if cell.group.protocol_type().is_some()
+            && (cell.latest().is_some() || cell.latest_streams().is_some())
+        {
+            let new = Group::new(group_id.clone(), now);
+            std::mem::replace(&mut cell.group, new).dissolve(&mut effects);
+        }
+        self.carry_out(group_id, effects, now, out);
     }
 }
 

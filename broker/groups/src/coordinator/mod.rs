@@ -8,15 +8,11 @@
 //! log in the order of its decisions. A write has two ends: [`Coordinator::appended`], at once, and [`Coordinator::written`], when it
 //! is committed or its time is up. Between them [`Coordinator::committed`] moves what is shown.
 
-mod classic_consumers;
-mod consumers;
 mod decisions;
 mod members;
 mod offsets;
-mod protocols;
 mod streams;
 mod transactional;
-mod writes;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -24,17 +20,16 @@ use std::sync::Arc;
 use protocol::messages::ConsumerGroupHeartbeatResponse;
 use protocol::{ErrorCode, Str, Uuid};
 
-pub use members::unserved_heartbeat;
-pub use offsets::{CommitPartition, Committer};
-pub use writes::{Write, WriteId};
-
 use crate::consumer::{ConsumerConfigs, NoTopics, Topics};
 use crate::machine::{Effect, GroupSettings, JoinAnswer, Now, RequestId, SyncAnswer};
 use crate::offsets::CommittedOffset;
 use crate::shard::{Cell, Shard};
 use crate::streams::{StreamsAnswer, StreamsConfigs};
-use decisions::Reply;
-use writes::Purpose;
+use decisions::{Purpose, Reply};
+
+pub use decisions::{Write, WriteId};
+pub use members::unserved_heartbeat;
+pub use offsets::{CommitPartition, Committer};
 
 /// The groups of one partition; `W` is how its owner answers a request.
 #[derive(Debug)]

@@ -2,7 +2,7 @@
 
 use protocol::{EncodeError, ErrorCode, Str, Uuid};
 
-use super::writes::Purpose;
+use super::decisions::Purpose;
 use super::{Answer, Coordinator, Output};
 use crate::consumer::Topics;
 use crate::machine::{Now, State};

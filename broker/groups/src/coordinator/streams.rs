@@ -5,8 +5,8 @@ use std::sync::Arc;
 use protocol::messages::streams_group_describe_response::DescribedGroup;
 use protocol::{ErrorCode, Str};
 
-use super::consumers::TOO_MANY_GROUPS;
 use super::decisions::Reply;
+use super::members::TOO_MANY_GROUPS;
 use super::{Answer, Coordinator, Output};
 use crate::consumer::{NO_MEMBER, Refusal};
 use crate::machine::Now;

@@ -4,8 +4,8 @@ use std::collections::HashSet;
 
 use protocol::ErrorCode;
 
+use super::decisions::Purpose;
 use super::offsets::{CommitPartition, Committer, ids, records};
-use super::writes::Purpose;
 use super::{Answer, Coordinator, Output};
 use crate::machine::Now;
 use crate::record::KeyValue;

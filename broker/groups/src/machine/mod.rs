@@ -16,26 +16,23 @@
 //!
 //! Source: Kafka's `GroupCoordinator` and `ClassicGroup`; KIP-345 (static members), KIP-394 (MEMBER_ID_REQUIRED),
 //! KIP-134 (initial delay), KIP-814 (skip assignment).
+//!
+//! A group that changes to the protocol of KIP-848, or comes back from it.
 
-mod convert;
-mod heartbeat;
 mod join;
-mod leave;
 mod member;
 mod rebalance;
-mod sync;
-mod timers;
-mod transactional;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use bytes::Bytes;
 use protocol::{ErrorCode, Str};
 
-pub use join::{Join, JoinAnswer, JoinMember};
-pub use leave::Leaving;
+use crate::subscription::CONSUMER;
+
+pub use join::{Join, JoinAnswer, JoinMember, Leaving};
 pub use member::Member;
-pub use sync::{Sync, SyncAnswer};
+pub use rebalance::{Sync, SyncAnswer};
 
 /// Names a waiting request; given by the coordinator, never used twice.
 pub type RequestId = u64;
@@ -290,6 +287,61 @@ impl Group {
         } else {
             Err(ErrorCode::UNKNOWN_MEMBER_ID)
         }
+    }
+
+    /// A group of consumers that has come back from the new protocol. [`Group::restart`] it when it is in the log. It has no leader before
+    /// its members have joined again, and its record says so: the next coordinator then asks them too.
+    pub(crate) fn reverted(id: Str, generation: i32, members: Vec<Member>, now: Now) -> Self {
+        let protocol = (Some(CONSUMER.into()), None);
+        let mut group = Self::restore(id, generation, protocol, None, members, now.wall_ms, now);
+        group.protocol_name = group.choose_protocol();
+        group
+    }
+
+    /// Whether its members have not joined since the group has come back from the new protocol: nobody has assigned them the partitions
+    /// of those that have gone.
+    pub(crate) fn needs_rebalance(&self) -> bool {
+        self.state == State::Stable && self.leader.is_none()
+    }
+
+    /// Asks all members to join again.
+    pub(crate) fn restart(&mut self, settings: &GroupSettings, now: Now, out: &mut Vec<Effect>) {
+        self.rebalance_if_possible(settings, now, out);
+    }
+
+    /// The group goes on without this: whoever waits joins again, and finds it.
+    pub(crate) fn dissolve(mut self, out: &mut Vec<Effect>) {
+        let error = ErrorCode::REBALANCE_IN_PROGRESS;
+        for member in self.members.values_mut() {
+            if let Some(request) = member.joining.take() {
+                out.push(Effect::Joined(request, JoinAnswer::error(member.id.clone(), error)));
+            }
+            if let Some(request) = member.syncing.take() {
+                out.push(Effect::Synced(request, SyncAnswer::error(error)));
+            }
+        }
+    }
+
+    /// Whether offsets may be committed within a transaction. Its producer need not say whose offsets they are: its own epoch keeps
+    /// others away then. That a rebalance is under way matters to nobody, as the member gives up its partitions after the transaction.
+    ///
+    /// # Errors
+    /// Kafka's code for why not.
+    pub fn check_transactional_commit(
+        &self,
+        member_id: &str,
+        instance_id: Option<&Str>,
+        generation: i32,
+    ) -> Result<(), ErrorCode> {
+        if self.state == State::Dead {
+            return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
+        }
+        let names_nobody = member_id.is_empty() && instance_id.is_none();
+        if generation < 0 && (names_nobody || self.state == State::Empty) {
+            return Ok(());
+        }
+        self.check_member(member_id, instance_id)?;
+        if generation == self.generation { Ok(()) } else { Err(ErrorCode::ILLEGAL_GENERATION) }
     }
 }
 

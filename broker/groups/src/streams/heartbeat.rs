@@ -1,13 +1,26 @@
 //! StreamsGroupHeartbeat: a member joins, stays or leaves.
+//!
+//! Who sends a heartbeat, and whether it may.
+//!
+//! What a member says about itself in its heartbeats.
+//!
+//! Why a member runs no tasks, or has to stop: the statuses in the answer to its heartbeat.
+
+use std::sync::Arc;
 
 use protocol::messages::streams_group_heartbeat_response::TaskIds;
-use protocol::messages::{StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse};
+use protocol::messages::streams_group_member_metadata_value::{Endpoint, KeyValue};
+use protocol::messages::{
+    StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatRequest as Request,
+    StreamsGroupHeartbeatResponse, streams_group_heartbeat_response as response,
+};
 use protocol::{ErrorCode, Str};
 
 use super::edit::Edit;
 use super::group::Change;
-use super::layout::InternalTopic;
-use super::task::{Role, Tasks, by_subtopology, of_partitions};
+use super::layout::{InternalTopic, MAX_TASKS};
+use super::member::{Member, Profile};
+use super::task::{MAX_SUBTOPOLOGY_ID_BYTES, Role, Tasks, by_subtopology, of_partitions};
 use super::topology::Topology;
 use crate::consumer::{LEAVING, MemberState, NO_MEMBER, Refusal};
 use crate::timers::Timer;
@@ -41,6 +54,67 @@ impl StreamsAnswer {
         };
         Self { response, missing_topics: Vec::new() }
     }
+}
+
+/// What a member may say about itself: its ids, its host for interactive queries, and its tags.
+const MAX_PROFILE_BYTES: usize = 16 * 1024;
+
+const FENCED: Refusal = Refusal(
+    ErrorCode::FENCED_MEMBER_EPOCH,
+    "The member is not in this epoch. It must give up its tasks and join again.",
+);
+
+/// Whether a request says what it must; gives the topology of a member that joins.
+///
+/// # Errors
+/// What is wrong with it.
+pub(crate) fn check(request: &Request) -> Result<Option<Topology>, Refusal> {
+    let joins = request.member_epoch == 0;
+    let lists = [&request.active_tasks, &request.standby_tasks, &request.warmup_tasks];
+    let mut entries = lists.into_iter().flatten().flatten();
+    let has_long_id = entries.any(|of| of.subtopology_id.len() > MAX_SUBTOPOLOGY_ID_BYTES);
+    let [active, standby, warmup] = lists.map(|list| {
+        list.as_ref().map(|list| list.iter().map(|of| of.partitions.len()).sum::<usize>())
+    });
+    let said = [active, standby, warmup].into_iter().flatten();
+    let (lists, tasks) = (said.clone().count(), said.sum::<usize>());
+    let faults = [
+        (request.member_id.is_empty(), "MemberId can't be empty."),
+        (request.group_id.is_empty(), "GroupId can't be empty."),
+        (request.rack_id.as_ref().is_some_and(|rack| rack.is_empty()), "RackId can't be empty."),
+        (request.instance_id.is_some(), "Streams groups do not support group.instance.id."),
+        (request.member_epoch < LEAVING, "MemberEpoch can't be less than -1."),
+        (!matches!(lists, 0 | 3), "ActiveTasks, StandbyTasks and WarmupTasks come together."),
+        (warmup.is_some_and(|tasks| tasks > 0), "Streams groups do not support WarmupTasks."),
+        (tasks > MAX_TASKS, "The member names more tasks than a group can have."),
+        (has_long_id, "The SubtopologyId of a task exceeds 255 bytes."),
+        (profile_bytes(request) > MAX_PROFILE_BYTES, "The member's ids and tags exceed 16 KiB."),
+        (joins != request.topology.is_some(), "A Topology comes with a join, and only with it."),
+        (joins && request.rebalance_timeout_ms < 0, "A member joins with a RebalanceTimeoutMs."),
+        (joins && (lists == 0 || tasks > 0), "A member joins with empty lists of tasks."),
+    ];
+    if let Some((_, message)) = faults.into_iter().find(|(is_so, _)| *is_so) {
+        return Err(Refusal(ErrorCode::INVALID_REQUEST, message));
+    }
+    request.topology.as_ref().map(Topology::of_request).transpose()
+}
+
+fn profile_bytes(request: &Request) -> usize {
+    let tags = request.client_tags.iter().flatten().flat_map(|tag| [&tag.key, &tag.value]);
+    let host = request.user_endpoint.iter().map(|endpoint| &endpoint.host);
+    let ids = request.rack_id.iter().chain(&request.process_id).chain([&request.member_id]);
+    tags.chain(host).chain(ids).map(|text| text.len() + 1).sum()
+}
+
+/// What a response can say about the group, by Kafka's `StatusCode`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Status {
+    StaleTopology = 0,
+    MissingSourceTopics = 1,
+    IncorrectlyPartitionedTopics = 2,
+    MissingInternalTopics = 3,
+    ShutdownApplication = 4,
+    AssignmentDelayed = 5,
 }
 
 impl Edit<'_> {
@@ -114,6 +188,106 @@ impl Edit<'_> {
         self.make(Change::Progress(id.clone(), Some(next)));
         Ok(has_new_tasks)
     }
+
+    /// Lets a member in. The first one of an empty group says what its topology is.
+    pub(super) fn join(
+        &mut self,
+        id: &Str,
+        request: &Request,
+        own: Topology,
+    ) -> Result<(), Refusal> {
+        let (known, settings) = (self.group.members.get(id), self.world.settings);
+        if known.is_none() && self.group.members.len() >= settings.max_size {
+            let message = "The group has as many members as group.streams.max.size allows.";
+            return Err(Refusal(ErrorCode::GROUP_MAX_SIZE_REACHED, message));
+        }
+        let has_moved = known.is_some_and(|known| is_in_other_process(known, request));
+        match self.group.topology.as_deref().filter(|_| !self.group.is_empty()) {
+            // The member is told that its topology is stale.
+            Some(topology) if topology.epoch() > own.epoch() => {}
+            Some(topology) if *topology == own => {}
+            Some(_) => {
+                let message = "The group's members run another topology. Stop them all first.";
+                return Err(Refusal(ErrorCode::INVALID_REQUEST, message));
+            }
+            None => {
+                self.make(Change::Topology(Some(Arc::new(own))));
+                (self.memory.layout, self.memory.shutdown_by) = (None, None);
+                self.memory.delayed_until_ms =
+                    self.world.now.monotonic_ms + settings.initial_rebalance_delay_ms;
+            }
+        }
+        if has_moved {
+            // Its new process may have copies of the same tasks.
+            self.remove_records(id);
+        }
+        Ok(())
+    }
+
+    /// Whether a member of the group is what it says.
+    pub(super) fn recognize(
+        &self,
+        request: &Request,
+        owned: Option<&Tasks>,
+    ) -> Result<(), Refusal> {
+        let member = self.group.members.get(&request.member_id);
+        let member = member.filter(|_| self.group.topology.is_some()).ok_or(NO_MEMBER)?;
+        let (progress, epoch) = (&member.progress, request.member_epoch);
+        // A member that has not got the answer with its new epoch comes once more with the one before. It has nothing then that the
+        // answer would have taken from it.
+        let is_retry = epoch < progress.epoch
+            && epoch == progress.previous_epoch
+            && owned.is_some_and(|owned| owned.iter().all(|of| progress.assigned.contains_key(of)));
+        let is_known = epoch == progress.epoch || is_retry;
+        if is_known && !is_in_other_process(member, request) { Ok(()) } else { Err(FENCED) }
+    }
+
+    /// A member leaves.
+    pub(super) fn leave(&mut self, request: &Request) -> Result<(), Refusal> {
+        let (id, _) = self.group.members.get_key_value(&request.member_id).ok_or(NO_MEMBER)?;
+        let id = id.clone();
+        if request.shutdown_application {
+            self.memory.shutdown_by.get_or_insert_with(|| id.clone());
+        }
+        self.remove(&[id]);
+        Ok(())
+    }
+
+    /// Takes over what a member says about itself; whether any of it is new.
+    pub(super) fn update_profile(&mut self, id: &Str, beat: &StreamsHeartbeat) -> bool {
+        let before = self.group.members.get(id).map(|member| &member.profile);
+        let profile = profile(beat, before.cloned().unwrap_or_default());
+        let is_new = before != Some(&profile);
+        if is_new {
+            self.make(Change::Profile(id.clone(), Some(Box::new(profile))));
+        }
+        is_new
+    }
+
+    /// All that hold for a member. `delay`: why the next assignment waits; `problem`: why no task can run.
+    pub(super) fn statuses(
+        &self,
+        member: &Member,
+        delay: Option<&'static str>,
+        problem: Option<(Status, Str)>,
+    ) -> Vec<response::Status> {
+        let own = member.profile.topology_epoch;
+        let newer = self.group.topology.as_ref().map(|of| of.epoch()).filter(|epoch| *epoch > own);
+        let stale = newer.map(|epoch| {
+            let detail = format!("The member's topology has epoch {own}, the group's has {epoch}.");
+            (Status::StaleTopology, detail.into())
+        });
+        let delay = delay.map(|why| (Status::AssignmentDelayed, why.into()));
+        let shutdown = self.memory.shutdown_by.as_ref().map(|id| {
+            let detail = format!("Member {id} has asked for the whole application to shut down.");
+            (Status::ShutdownApplication, detail.into())
+        });
+        let status = |(status, status_detail): (Status, Str)| response::Status {
+            status_code: status as i8,
+            status_detail,
+        };
+        [stale, delay, problem, shutdown].into_iter().flatten().map(status).collect()
+    }
 }
 
 /// The tasks that a member says it runs; `None`: the same as before.
@@ -127,4 +301,42 @@ fn owned(request: &StreamsGroupHeartbeatRequest) -> Option<Tasks> {
         }
     }
     Some(owned)
+}
+
+fn is_in_other_process(member: &Member, request: &Request) -> bool {
+    request.process_id.as_ref().is_some_and(|process| *process != member.profile.process_id)
+}
+
+/// What a request does not say stays as it was. Nothing of the result points into the request.
+fn profile(beat: &StreamsHeartbeat, mut profile: Profile) -> Profile {
+    let request = &beat.request;
+    let take = |known: &mut Str, said: &Str| {
+        if known != said {
+            *known = Str::copy(said);
+        }
+    };
+    take(&mut profile.client_id, &beat.client_id);
+    take(&mut profile.client_host, &beat.client_host);
+    if let Some(process_id) = &request.process_id {
+        take(&mut profile.process_id, process_id);
+    }
+    if let Some(rack_id) = &request.rack_id {
+        profile.rack_id = Some(Str::copy(rack_id));
+    }
+    if request.rebalance_timeout_ms >= 0 {
+        profile.rebalance_timeout_ms = request.rebalance_timeout_ms;
+    }
+    if let Some(topology) = &request.topology {
+        profile.topology_epoch = topology.epoch;
+    }
+    if let Some(endpoint) = &request.user_endpoint {
+        let (host, port) = (Str::copy(&endpoint.host), endpoint.port);
+        profile.user_endpoint = Some(Endpoint { host, port });
+    }
+    if let Some(tags) = &request.client_tags {
+        let tags = tags.iter().map(|tag| (Str::copy(&tag.key), Str::copy(&tag.value)));
+        profile.client_tags = tags.map(|(key, value)| KeyValue { key, value }).collect();
+        profile.client_tags.sort_by(|a, b| a.key.cmp(&b.key));
+    }
+    profile
 }

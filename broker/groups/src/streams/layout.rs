@@ -5,9 +5,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use protocol::Str;
 use protocol::messages::streams_group_topology_value::TopicInfo;
 
-use super::repartition::{copartition, partition_counts};
-use super::status::Status;
-use super::topology::{Topology, inputs};
+use super::heartbeat::Status;
+use super::topology::{Topology, copartition, inputs, partition_counts};
 use crate::consumer::{Topics, topics_hash};
 
 /// Tasks of one group: a member may get them all, and its record has to fit into a batch.

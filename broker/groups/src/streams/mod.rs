@@ -7,10 +7,10 @@
 //! | module | what |
 //! |---|---|
 //! | `group`, `member`, `task` | a group as its records say: they are the only way to change it |
-//! | `topology`, `layout`, `repartition` | what an application reads and writes; how many tasks and partitions follow from that |
+//! | `topology`, `layout` | what an application reads and writes; how many tasks and partitions follow from that |
 //! | `assignor` | which member shall run which task |
 //! | `edit` | a decision, with the records that say it |
-//! | `admit`, `heartbeat`, `profile`, `reconcile`, `status`, `endpoints` | the steps of a heartbeat |
+//! | `heartbeat` | the steps of a heartbeat |
 //! | `record`, `record_values` | Kafka's formats |
 //!
 //! # Invariants
@@ -21,37 +21,29 @@
 //!
 //! Source: Kafka's `GroupMetadataManager` and its package `streams`; KIP-1071.
 
-mod admit;
 mod assignor;
 mod describe;
 mod edit;
-mod endpoints;
 mod group;
 mod heartbeat;
 mod layout;
 mod member;
 mod memory;
-mod offsets;
-mod profile;
-mod reconcile;
 pub(crate) mod record;
 mod record_values;
-mod repartition;
 mod settings;
-mod status;
 mod task;
 mod topology;
 
 pub use group::{StreamsGroup, StreamsState};
-pub use heartbeat::{StreamsAnswer, StreamsHeartbeat};
+pub use heartbeat::{Status, StreamsAnswer, StreamsHeartbeat};
 pub use layout::InternalTopic;
 pub use settings::{StreamsConfigs, StreamsSettings};
-pub use status::Status;
 
-pub(crate) use admit::check;
 pub(crate) use describe::no_group;
 pub(crate) use edit::{Edit, World};
 pub(crate) use group::Change;
+pub(crate) use heartbeat::check;
 
 /// A group as its coordinator holds it.
 #[derive(Debug, Default)]

@@ -4,13 +4,9 @@
 //! |---|---|
 //! | [`state`] | [`Raft`]: epoch, vote, role; every change of role |
 //! | [`election`] | pre-votes, votes, candidates |
-//! | [`lead`] | high watermark, check-quorum, handing over |
-//! | [`serve`] | fetches of followers: frames, divergence, snapshots, waiting |
-//! | [`follow`] | fetching, truncating, taking a snapshot |
-//! | [`reconfigure`] | one voter joins or leaves |
-//! | [`directories`] | the log names the voters' disks |
-//! | [`ability`] | which observers would vote |
-//! | [`contacts`] | whom to ask, and what others say of the leader |
+//! | [`lead`] | high watermark, check-quorum, handing over; fetches of followers: frames, divergence, snapshots, waiting |
+//! | [`follow`] | fetching, truncating, taking a snapshot; whom to ask, and what others say of the leader |
+//! | [`reconfigure`] | one voter joins or leaves; the log names the voters' disks; which observers would vote |
 //! | [`view`] | what the engine knows of the log, and who votes at which offset |
 //! | [`message`], [`codec`] | what replicas say to each other, and its bytes |
 //!
@@ -33,10 +29,7 @@
 //!   counts for nothing, and neither votes nor leads, however much of the log it has fetched.
 //! - Time costs availability only, never safety.
 
-mod ability;
 mod codec;
-mod contacts;
-mod directories;
 mod effect;
 mod election;
 #[cfg(feature = "planted")]
@@ -48,7 +41,6 @@ mod message;
 mod planted;
 mod random;
 mod reconfigure;
-mod serve;
 mod state;
 #[cfg(test)]
 mod tests;

@@ -4,15 +4,26 @@
 //! it is ever committed, and the quorum stands still until a voter returns. So the leader first waits until a majority of the
 //! new set has fetched once more: a voter that died a moment ago does not, and neither does one that has never come. Of that
 //! one no disk is known, so no fetch and no vote counts as its own: it is absent like any other, and may stay in the set.
+//!
+//! The log names the voters' disks: at the beginning of a cluster, and when a voter fetches for the first time.
+//!
+//! Whether an observer would vote if it were a voter.
+//!
+//! A node that is no controller takes the metadata like every other and never votes: as a voter it would be one that is
+//! always missing. The leader asks observers that have caught up for a pre-vote. It changes nothing at the receiver, every
+//! version understands it, and who never votes says so.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::ability::Ability;
+use protocol::Uuid;
+
 use super::effect::Effect;
 use super::lead::{Leadership, Progress};
+use super::message::{Answer, Refusal};
 use super::voters::{MAX_VOTERS, Voter, VoterSet};
 use super::{MAX_NEW_VOTER_LAG, Raft};
 use crate::node::{ChangeVotersError, VoterChange};
+use crate::record::MetadataRecord;
 
 /// A change that waits for a majority of the new set.
 #[derive(Debug, Clone)]
@@ -22,6 +33,20 @@ pub(super) struct AskedChange {
     pub(super) present: BTreeSet<Voter>,
     /// When to give up.
     pub(super) until: u64,
+}
+
+/// What the leader knows of it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(super) enum Ability {
+    #[default]
+    Unknown,
+    /// Asked by a request with this id; asked again when there is no answer by then.
+    Asked {
+        id: u64,
+        until: u64,
+    },
+    Votes,
+    NeverVotes,
 }
 
 impl Raft {
@@ -150,5 +175,88 @@ impl Raft {
         return self.is_planted(super::Planted::VoterChangeUncommitted);
         #[cfg(not(feature = "planted"))]
         false
+    }
+
+    /// Appends a set of voters, which counts from now on; gives the offset at which it is committed.
+    pub(super) fn append_voters(&mut self, set: &VoterSet) -> Option<u64> {
+        let voters = set.iter().collect();
+        self.append_records(vec![MetadataRecord::Voters { voters }]).ok()
+    }
+
+    /// The voters of a new cluster, which its first leader writes with its first frame. It names the disks that elected it, a
+    /// majority: from now on only disks that the log names count.
+    pub(super) fn first_voters(&self, votes: &BTreeMap<i32, Uuid>) -> MetadataRecord {
+        let named = |voter: Voter| match votes.get(&voter.id) {
+            Some(&directory_id) if voter.directory_id.is_zero() => Voter { directory_id, ..voter },
+            _ => voter,
+        };
+        MetadataRecord::Voters { voters: self.voters.current().iter().map(named).collect() }
+    }
+
+    /// Writes down directory ids that became known by fetches. That is a change of the voters like any other, since a voter
+    /// whose disk is not known counts as missing: one at a time, and only after the leader has committed in its epoch.
+    pub(super) fn fill_directories(&mut self) {
+        if !self.is_active() || self.is_changing_voters() {
+            return;
+        }
+        let set = self.voters.current();
+        let mut next = set.clone();
+        for voter in set.iter().filter(|voter| voter.directory_id.is_zero()) {
+            let known = self.replicas().filter(|(of, _)| of.id == voter.id);
+            let newest = known.max_by_key(|(_, progress)| progress.last_fetch_ms);
+            if let Some(replica) = newest.map(|(replica, _)| *replica) {
+                next = next.with(replica);
+            }
+        }
+        if next != *set {
+            self.append_voters(&next);
+        }
+    }
+
+    /// Asks an observer that could be made a voter.
+    pub(super) fn ask_ability(&mut self, replica: Voter) {
+        if self.voters.current().directory(replica.id).is_some() {
+            return;
+        }
+        let Some(progress) = self.progress_of(replica).copied() else { return };
+        let due = match progress.ability {
+            Ability::Unknown => true,
+            Ability::Asked { until, .. } => self.now >= until,
+            Ability::Votes | Ability::NeverVotes => false,
+        };
+        if due && self.is_near(&progress) {
+            let id = self.ask_replica(replica, self.hard.epoch, self.vote_call(true));
+            let until = self.now + self.timing.request_timeout_ms;
+            self.set_ability(replica, Ability::Asked { id, until });
+        }
+    }
+
+    /// Takes the answer to that question.
+    pub(super) fn learn_ability(&mut self, from: Voter, id: u64, answer: &Answer) {
+        let ability = match answer {
+            Answer::Vote { .. } => Ability::Votes,
+            Answer::Refused(Refusal::OtherReplica) => Ability::NeverVotes,
+            _ => return,
+        };
+        let asked = |of: &Progress| matches!(of.ability, Ability::Asked { id: of, .. } if of == id);
+        if self.progress_of(from).is_some_and(asked) {
+            self.set_ability(from, ability);
+        }
+    }
+
+    /// Forgets the answer: the node may have been started anew as a controller.
+    pub(super) fn forget_ability(&mut self, replica: Voter) {
+        self.set_ability(replica, Ability::Unknown);
+    }
+
+    pub(super) fn progress_of(&self, replica: Voter) -> Option<&Progress> {
+        self.leadership().and_then(|leadership| leadership.replicas.get(&replica))
+    }
+
+    fn set_ability(&mut self, replica: Voter, ability: Ability) {
+        let leadership = self.leadership_mut();
+        if let Some(progress) = leadership.and_then(|of| of.replicas.get_mut(&replica)) {
+            progress.ability = ability;
+        }
     }
 }

@@ -18,7 +18,7 @@ pub(crate) enum Slot {
     Offline,
     /// The disk had no room, or the process no descriptor, for what opening it takes: it is opened when there is.
     NoRoom,
-    /// Its log was here and is gone. An empty one takes its place once the controller knows: see [`crate::partition::lost`].
+    /// Its log was here and is gone. An empty one takes its place once the controller knows: see [`crate::partition::withdrawals`].
     Lost,
 }
 

@@ -11,10 +11,8 @@ mod error;
 mod flush;
 mod hot;
 mod index;
-mod moved;
 mod open;
 mod read;
-mod retention;
 mod segment;
 mod segments;
 mod shared;
@@ -32,25 +30,25 @@ use protocol::records::{
     patch_log_append_time, patch_partition_leader_epoch,
 };
 
+use crate::disk::{Disk, DiskError};
+use crate::epochs::LeaderEpochs;
+use crate::producers::Producers;
 use aborted::AbortedIndex;
+use hot::HotTail;
+use segment::Segment;
+use shared::InFolder;
+
 pub use aborted::{AbortedSearch, AbortedTransaction};
 pub(crate) use claim::Claim;
 pub use compaction::{Compacted, Compaction, CompactionRules, KeyOffsets};
 pub use config::{HOT_TAIL_BYTES, HOT_TAIL_TOTAL_BYTES, HotBudget, LogConfig};
 pub use error::{AppendError, OpenError, ReadError};
 pub use flush::FlushPlan;
-use hot::HotTail;
 pub use open::{OpenState, RecoveryReport};
 pub use read::{ColdRead, FoundBatches, LogSlice, Read, SENDFILE_FROM_BYTES};
-use segment::Segment;
 pub(crate) use segment::{LOG_SUFFIX, file_name};
-use shared::InFolder;
 pub(crate) use shared::LogShared;
 pub use timestamps::{TimeSearch, TimestampedOffset};
-
-use crate::disk::{Disk, DiskError};
-use crate::epochs::LeaderEpochs;
-use crate::producers::Producers;
 
 /// An offset and where in which segment it begins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,3 +1,4 @@
+//! A log that takes the place of another with the same records, in another directory.
 use std::path::Path;
 use std::sync::Arc;
 
@@ -11,10 +12,12 @@ use super::segment::{LOG_SUFFIX, Segment, file_name};
 use super::segments::{Opener, tidy};
 use super::walk::Walk;
 use super::{Log, LogShared, ReadError};
+use crate::Disk;
+use crate::DiskError;
+use crate::OpenMode;
 use crate::epochs::LeaderEpochs;
 use crate::failure::LogDirFailure;
 use crate::producers::Producers;
-use crate::{Disk, DiskError, OpenMode};
 
 /// What the log directory's checkpoints say of a log before it is opened.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -194,6 +197,24 @@ impl Log {
             }
         }
         Ok(())
+    }
+
+    /// Takes over what `other` knows that its records do not say: where it starts, its producers, how far it is compacted, and under which
+    /// leader epochs this node has led. Both logs end at the same offset.
+    pub fn take_state_of(&mut self, other: &Log) {
+        self.producers = other.producers.clone();
+        self.epochs.take_over(&other.epochs);
+        self.has_epochs_file = true;
+        self.advance_start(other.start_offset());
+        self.shared.set_compacted(other.shared.compacted());
+    }
+
+    /// Writes down how far the log is compacted, for the next time that it is opened.
+    pub(crate) fn note_compacted(&self) -> Result<(), DiskError> {
+        match self.shared.compacted() {
+            nothing if nothing == Default::default() => Ok(()),
+            reached => progress::write(&*self.disk, &self.dir, reached),
+        }
     }
 }
 

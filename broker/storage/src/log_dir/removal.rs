@@ -1,12 +1,27 @@
 //! How the folders of deleted partitions are removed, and what a folder is called that leaves.
+//!
+//! How folders are put aside that belong to no partition of this node.
+//!
+//! How partitions that are gone vanish from the checkpoint files.
+//!
+//! That comes before their folders go: after a crash an entry without a folder would mean that the disk has lost a log
+//! ([`LogDir::has_lost`]).
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use super::{DELETE_SUFFIX, Folder, LogDir, UNCLAIMED};
-use crate::{DiskError, DiskFailure};
+use super::offsets::{HIGH_WATERMARKS, RECOVERY_POINTS, START_OFFSETS};
+use super::{DELETE_SUFFIX, Folder, LogDir, STRAY_SUFFIX, UNCLAIMED};
+use crate::DiskError;
+use crate::DiskFailure;
+use crate::OpenMode;
+use crate::checkpoint::PartitionName;
+use crate::log::LOG_SUFFIX;
 
 /// The longest name that file systems take.
 const MAX_NAME_BYTES: usize = 255;
+
+/// A topic's id has 22 characters; a folder's metadata may say anything.
+const MAX_ID_BYTES: usize = 64;
 
 impl LogDir {
     /// Removes the folder of a partition of this very topic, if there is one: another topic of the same name may have its
@@ -95,6 +110,150 @@ impl LogDir {
                 self.failure.record(error);
             }
         })
+    }
+
+    /// Renames the folder of a partition that no topic claims; its records stay for the operator to decide about, and so do those of
+    /// one that was put aside before. The new name has the id of the topic whose it says it is, if it does.
+    ///
+    /// # Errors
+    /// When it cannot be renamed.
+    pub fn put_aside(
+        &self,
+        topic: &str,
+        partition: i32,
+        topic_id: Option<&str>,
+    ) -> Result<(), DiskError> {
+        let topic_id = topic_id.map(str::to_owned);
+        let folder = Folder { topic: topic.to_owned(), partition, topic_id };
+        self.put_all_aside(&[folder]).pop().map_or(Ok(()), Err)
+    }
+
+    /// As [`LogDir::put_aside`], of several folders. Returns why some of them could not be renamed; the others were.
+    pub fn put_all_aside(&self, folders: &[Folder]) -> Vec<DiskError> {
+        let names: Vec<_> = folders.iter().map(Folder::name).collect();
+        self.forget(&names);
+        if let Err(error) = self.write_without_if_room(&names) {
+            return vec![error];
+        }
+        let renamed = folders.iter().map(|folder| self.rename_aside(folder));
+        let mut errors: Vec<_> = renamed.filter_map(Result::err).collect();
+        if errors.len() < folders.len() {
+            errors.extend(self.sync_names().err());
+        }
+        errors
+    }
+
+    fn rename_aside(&self, folder: &Folder) -> Result<(), DiskError> {
+        let aside = self.name_aside(folder)?;
+        self.disk.rename(&self.folder(&folder.topic, folder.partition), &aside)
+    }
+
+    /// A name that no folder with records has: one without any is removed to make room.
+    fn name_aside(&self, folder: &Folder) -> Result<PathBuf, DiskError> {
+        let tag = folder.topic_id.as_deref().unwrap_or(UNCLAIMED);
+        let tag = &tag[..tag.floor_char_boundary(MAX_ID_BYTES)];
+        let mut aside = self.path.join(leaving_name(folder, tag, STRAY_SUFFIX));
+        let mut number = 1;
+        while self.disk.exists(&aside)? {
+            if !self.has_records(&aside) {
+                self.disk.remove_dir(&aside)?;
+                break;
+            }
+            number += 1;
+            let tag = format!("{number}.{tag}");
+            aside = self.path.join(leaving_name(folder, &tag, STRAY_SUFFIX));
+        }
+        Ok(aside)
+    }
+
+    /// Whether the folder of a partition holds records, as far as one can see.
+    pub fn holds_records(&self, topic: &str, partition: i32) -> bool {
+        self.has_records(&self.folder(topic, partition))
+    }
+
+    fn has_records(&self, dir: &Path) -> bool {
+        let is_empty = |name: &String| {
+            let file = self.disk.open(&dir.join(name), OpenMode::Read);
+            file.and_then(|file| file.is_empty()).unwrap_or(false)
+        };
+        let names = self.disk.list(dir);
+        names.map_or(true, |names| {
+            names.iter().any(|name| name.ends_with(LOG_SUFFIX) && !is_empty(name))
+        })
+    }
+
+    /// The partitions' folders are about to go, or to be other logs': waits until the logs that were open there change nothing more by
+    /// their names, and drops what is known of them. The checkpoint files still have it: see [`LogDir::write_without`].
+    pub(super) fn forget(&self, names: &[PartitionName]) {
+        for name in names {
+            let open = self.known.lock().open.remove(name);
+            if let Some(log) = open {
+                log.leave();
+            }
+            self.known.lock().forget(name);
+        }
+    }
+
+    /// Drops what the checkpoint files say of partitions that `is_here` is false of: for the start, when the metadata is known. They
+    /// were removed before a crash, or by a version that has left such entries.
+    ///
+    /// # Errors
+    /// When a file cannot be written, for another reason than a full disk.
+    pub fn forget_others(&self, is_here: impl Fn(&str, i32) -> bool) -> Result<(), DiskError> {
+        let mut others = self.known.lock().named();
+        others.retain(|(topic, partition)| !is_here(topic, *partition));
+        let others: Vec<_> = others.into_iter().collect();
+        self.forget(&others);
+        self.write_without_if_room(&others)
+    }
+
+    /// As [`LogDir::write_without`], before folders are removed. A full disk does not keep them: that they go makes room, and the files
+    /// are written with the next checkpoint.
+    pub(super) fn write_without_if_room(&self, names: &[PartitionName]) -> Result<(), DiskError> {
+        match self.write_without(names) {
+            Err(error) if error.is_transient() => {
+                tracing::warn!("the checkpoints still name partitions that are gone: {error}");
+                Ok(())
+            }
+            other => other,
+        }
+    }
+
+    /// Writes the checkpoint files without all partitions that were forgotten, if one of `names` may be there still.
+    ///
+    /// # Errors
+    /// When a file cannot be written.
+    pub(super) fn write_without(&self, names: &[PartitionName]) -> Result<(), DiskError> {
+        #[cfg(feature = "planted")]
+        if crate::planted::keeps_entries() {
+            return Ok(());
+        }
+        let may_be_there = || {
+            let known = self.known.lock();
+            names.iter().any(|name| known.stale.contains_key(name))
+        };
+        // A new partition need not wait for whoever writes just now.
+        if !may_be_there() {
+            return Ok(());
+        }
+        let _writing = self.writing.lock();
+        if !may_be_there() {
+            return Ok(());
+        }
+        let (files, gone) = {
+            let known = self.known.lock();
+            let files = [
+                (RECOVERY_POINTS, known.recovery_points.clone()),
+                (START_OFFSETS, known.start_offsets.clone()),
+                (HIGH_WATERMARKS, known.high_watermarks.clone()),
+            ];
+            (files, known.removals)
+        };
+        for (file, offsets) in &files {
+            self.write_file(file, offsets)?;
+        }
+        self.known.lock().stale.retain(|_, removal| *removal > gone);
+        Ok(())
     }
 }
 

@@ -9,28 +9,24 @@
 //! log in the order of its decisions. A write has two ends: [`Coordinator::appended`], at once, and [`Coordinator::committed`], which
 //! may come late or never. [`Coordinator::timed_out`] only says that the time of whoever waits is up.
 
-mod markers;
-mod producer_ids;
 mod requests;
 mod timer;
-mod views;
 mod writes;
 
 use std::collections::{HashMap, VecDeque};
 
 use protocol::{ErrorCode, Str};
 
-pub use markers::Markers;
-pub use requests::End;
-pub use views::unknown_states;
-pub use writes::{Write, WriteId};
-
+use crate::Now;
+use crate::Replay;
+use crate::TransactionVersion;
 use crate::transaction::{Producer, Transaction};
-use crate::{Now, Replay, TransactionVersion};
-use markers::Sending;
-use producer_ids::Asked;
+use requests::Asked;
 use timer::Timer;
-use writes::Change;
+use writes::{Change, Sending};
+
+pub use requests::{End, unknown_states};
+pub use writes::{Markers, Write, WriteId};
 
 /// Transactional ids that one partition may hold: bounds what an endless stream of invented ones costs. Past it new ones are refused, until
 /// the longest silent have made room.

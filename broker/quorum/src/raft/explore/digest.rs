@@ -2,14 +2,14 @@
 
 use protocol::Uuid;
 
-use super::super::ability::Ability;
-use super::super::message::{Answer, Call, Fetched, Request, Response};
-use super::super::state::Role;
-use super::super::{Raft, Voter};
 use super::replica::{Replica, Said};
 use super::world::{Message, World};
 use crate::log::Frame;
 use crate::node::VoterChange;
+use crate::raft::message::{Answer, Call, Fetched, Request, Response};
+use crate::raft::reconfigure::Ability;
+use crate::raft::state::Role;
+use crate::raft::{Raft, Voter};
 use crate::record::MetadataRecord;
 
 /// Mixes numbers; the node ids among them are renamed first.
