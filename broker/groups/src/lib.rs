@@ -23,6 +23,7 @@
 //! - Time is a parameter, by two clocks ([`Now`]).
 
 pub mod assignors;
+mod compat;
 pub mod consumer;
 pub mod coordinator;
 pub mod machine;

@@ -29,6 +29,7 @@
 //! - A deleted topic's id is never given again; producer id blocks are never given twice.
 
 pub mod balance;
+mod compat;
 pub mod controller;
 pub mod features;
 pub mod identity;

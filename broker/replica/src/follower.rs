@@ -9,9 +9,7 @@ use protocol::records::{Batch, BatchHeader, RecordsError, batches};
 use storage::log::{AppendError, OpenError};
 use thiserror::Error;
 
-use crate::Changed;
-use crate::Divergence;
-use crate::Replica;
+use crate::{Changed, Divergence, Replica};
 
 /// What a follower does next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

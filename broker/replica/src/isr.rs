@@ -2,12 +2,10 @@ use std::sync::Arc;
 
 use storage::log::OffsetPosition;
 
-use crate::Assignment;
-use crate::Changed;
-use crate::Replica;
 use crate::assignment::Eligible;
 use crate::leader::Progress;
 use crate::replica::Role;
+use crate::{Assignment, Changed, Replica};
 
 /// A change of the in-sync replicas that the leader asks the controller for (AlterPartition).
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -25,6 +25,7 @@
 //! Time: `now_ms` is by a clock that never goes back, unless it is called `wall_ms` (since 1970; what records carry).
 
 mod assignment;
+mod compat;
 mod fetch;
 mod follower;
 mod isr;

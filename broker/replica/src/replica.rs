@@ -4,13 +4,10 @@ use storage::log::{AppendError, Appended, FlushPlan, OffsetPosition};
 use storage::{DiskError, Log};
 use thiserror::Error;
 
-use crate::Assignment;
-use crate::FollowerFetch;
-use crate::Registration;
-use crate::Rules;
 use crate::assignment::Eligible;
 use crate::follower::LastComplete;
 use crate::leader::Leader;
+use crate::{Assignment, FollowerFetch, Registration, Rules};
 
 /// What this node is to the partition.
 #[derive(Debug)]
@@ -103,24 +100,6 @@ impl ServeError {
 }
 
 impl Replica {
-    /// The replica after its log was opened: everything in the log is durable. `high_watermark` is the one that was
-    /// checkpointed last, if any.
-    ///
-    /// A replica that is alone has committed all that it has. Another knows no more than its checkpoint, whatever is in its
-    /// log: the rest may have been lost elsewhere, and be truncated here.
-    ///
-    /// No replica outside the ISR counts as eligible to lead; see [`Replica::open`].
-    pub fn new(
-        node_id: i32,
-        log: Log,
-        rules: Rules,
-        assignment: Assignment,
-        high_watermark: Option<i64>,
-        now_ms: i64,
-    ) -> Self {
-        Self::open(node_id, log, rules, assignment, &[], high_watermark, now_ms)
-    }
-
     /// As [`Replica::new`], with the replicas that the metadata calls eligible to lead (KIP-966).
     pub fn open(
         node_id: i32,
@@ -197,11 +176,6 @@ impl Replica {
     /// Whether this replica is in sync, as the metadata said last.
     pub fn is_in_sync(&self) -> bool {
         self.assignment.isr.contains(&self.node_id)
-    }
-
-    /// Takes what the metadata says now, when it calls no replica outside the ISR eligible to lead.
-    pub fn assign(&mut self, next: Assignment, now_ms: i64) -> Changed {
-        self.assign_with_eligible(next, &[], now_ms)
     }
 
     /// Takes what the metadata says now. `eligible`: replicas that may lead without being in sync (KIP-966); while there are any, a

@@ -6,7 +6,7 @@ use protocol::records::{Batch, BatchBuilder, Compression};
 use storage::log::{HotBudget, OpenState};
 use storage::{Disk, Log, LogConfig, OsDisk};
 
-use super::*;
+use crate::*;
 
 mod compacted;
 mod stable;
@@ -263,7 +263,7 @@ fn who_has_fetched_nothing_for_long_does_not_join_on_what_it_held() {
 fn who_comes_back_with_an_empty_disk_does_not_join_on_what_the_old_one_held() {
     let mut f = leader(rules(), &[1, 2]);
     let _ = (f.append(5), f.flush(), f.fetch(2, 5, 1).unwrap());
-    let _ = f.replica.assign(assignment(1, 5, 1, &[1]), 2);
+    let _ = f.replica.assign_with_eligible(assignment(1, 5, 1, &[1]), &[], 2);
     f.replica.log_mut().advance_start(3);
     let fetch = FollowerFetch {
         id: 2,
@@ -305,7 +305,7 @@ fn progress_survives_metadata_of_the_same_leader_epoch() {
     let mut f = leader(rules(), &[1]);
     let _ = (f.append(5), f.flush());
     let _ = f.fetch(2, 5, 1).unwrap();
-    let _ = f.replica.assign(assignment(1, 5, 1, &[1]), 2);
+    let _ = f.replica.assign_with_eligible(assignment(1, 5, 1, &[1]), &[], 2);
     assert!(f.replica.propose(2, |_, _| true).is_some());
 }
 
@@ -317,7 +317,7 @@ fn under_a_newer_epoch_who_is_not_in_sync_shows_what_it_holds() {
     let _ = (f.append(5), f.flush());
     let _ = (f.fetch(2, 5, 1).unwrap(), f.fetch(3, 5, 1).unwrap());
     assert!(f.replica.propose(1, |_, _| true).is_some());
-    let _ = f.replica.assign(assignment(1, 6, 2, &[1, 3]), 2);
+    let _ = f.replica.assign_with_eligible(assignment(1, 6, 2, &[1, 3]), &[], 2);
     assert_eq!(f.replica.propose(2, |_, _| true), None);
     assert_eq!(f.mark(), 5, "what is known of those in sync stays");
     assert!(!f.fetch(2, 0, 3).unwrap().may_join);
@@ -331,7 +331,7 @@ fn who_slept_through_the_leadership_of_another_knows_nothing_of_its_followers() 
     let mut f = leader(rules(), &[1, 2, 3]);
     let _ = (f.append(5), f.flush(), f.fetch(2, 2, 1), f.fetch(3, 5, 1));
     assert_eq!(f.mark(), 2);
-    let _ = f.replica.assign(assignment(1, 7, 2, &[1, 3]), 2);
+    let _ = f.replica.assign_with_eligible(assignment(1, 7, 2, &[1, 3]), &[], 2);
     assert_eq!(f.mark(), 2, "3 may have no more than 2 had");
     let _ = f.fetch(3, 5, 3).unwrap();
     assert_eq!(f.mark(), 5);
@@ -363,8 +363,8 @@ fn the_low_watermark_is_where_the_last_log_that_counts_starts() {
 #[test]
 fn stale_metadata_and_stale_brokers_are_refused() {
     let mut f = leader(rules(), &[1, 2]);
-    let _ = f.replica.assign(assignment(2, 4, 9, &[2]), 0);
-    let _ = f.replica.assign(assignment(2, 5, -1, &[2]), 0);
+    let _ = f.replica.assign_with_eligible(assignment(2, 4, 9, &[2]), &[], 0);
+    let _ = f.replica.assign_with_eligible(assignment(2, 5, -1, &[2]), &[], 0);
     assert!(f.replica.is_leader());
     assert_eq!(f.fetch(9, 0, 0), Err(ServeError::NotReplica));
     let fetch = FollowerFetch {
@@ -389,10 +389,10 @@ fn stale_metadata_and_stale_brokers_are_refused() {
 fn a_new_leader_does_not_say_what_is_committed_before_it_knows() {
     let mut f = leader(rules(), &[1, 2]);
     let _ = (f.append(5), f.flush());
-    let changed = f.replica.assign(assignment(2, 6, 1, &[1, 2]), 1);
+    let changed = f.replica.assign_with_eligible(assignment(2, 6, 1, &[1, 2]), &[], 1);
     assert!(changed.lost && changed.role);
     assert_eq!(f.replica.admit(1), Err(ServeError::NotLeader));
-    let _ = f.replica.assign(assignment(1, 7, 2, &[1, 2]), 2);
+    let _ = f.replica.assign_with_eligible(assignment(1, 7, 2, &[1, 2]), &[], 2);
     assert_eq!(f.replica.committed_end(-1), Err(ServeError::OffsetNotAvailable));
     let _ = f.fetch(2, 5, 3).unwrap();
     assert_eq!(f.replica.committed_end(-1), Ok(5));
@@ -463,7 +463,7 @@ fn the_watermark_does_not_wait_for_who_was_fenced() {
     let mut f = leader(rules(), &[1, 2, 3]);
     let _ = (f.append(5), f.flush());
     let _ = (f.fetch(2, 5, 1).unwrap(), f.fetch(3, 5, 1).unwrap());
-    let _ = f.replica.assign(assignment(1, 5, 1, &[1, 2]), 2);
+    let _ = f.replica.assign_with_eligible(assignment(1, 5, 1, &[1, 2]), &[], 2);
     let _ = (f.append(1), f.flush());
     let _ = f.fetch(2, 6, 3).unwrap();
     assert_eq!(f.mark(), 6, "3 is gone");
@@ -479,12 +479,12 @@ fn what_is_appended_after_a_truncation_is_not_read_as_committed() {
     let _ = node.flush();
     node.fetch(2, 1, 1).unwrap();
     assert_eq!(node.replica.high_watermark().offset, 1);
-    let _ = node.replica.assign(assignment(2, 6, 1, &[1, 2]), 2);
+    let _ = node.replica.assign_with_eligible(assignment(2, 6, 1, &[1, 2]), &[], 2);
     let NextFetch::From(position) = node.replica.next_fetch() else { panic!("it follows") };
     let told = Divergence { epoch: 5, end_offset: 1 };
     let truncation = node.replica.diverged(&position, told).unwrap();
     assert!(node.replica.prepare(&truncation) && node.replica.truncate(&truncation, 0).unwrap());
-    let _ = node.replica.assign(assignment(1, 7, 2, &[1, 2]), 3);
+    let _ = node.replica.assign_with_eligible(assignment(1, 7, 2, &[1, 2]), &[], 3);
     let _ = node.append(1);
     let range = ReadRange { offset: 0, max_bytes: 1_000, min_one: true };
     let storage::log::Read::Cold(read) = node.replica.read_committed(&range).unwrap() else {

@@ -82,17 +82,7 @@ impl<W> Coordinator<W> {
     /// Goes on with what was read back from the partition. The first outputs are the deadlines of its groups. Consumer groups have
     /// Kafka's defaults, and no topics.
     pub fn new(shard: Shard<W>, settings: GroupSettings) -> (Self, Vec<Output<W>>) {
-        Self::with_consumers(shard, settings, Arc::default(), Arc::new(NoTopics))
-    }
-
-    /// As [`Coordinator::new`], with the configs of consumer groups and the topics that exist.
-    pub fn with_consumers(
-        shard: Shard<W>,
-        settings: GroupSettings,
-        consumers: Arc<ConsumerConfigs>,
-        topics: Arc<dyn Topics>,
-    ) -> (Self, Vec<Output<W>>) {
-        Self::with_configs(shard, settings, (consumers, Arc::default()), topics)
+        Self::with_configs(shard, settings, Default::default(), Arc::new(NoTopics))
     }
 
     /// As [`Coordinator::with_consumers`], with the configs of streams groups too.

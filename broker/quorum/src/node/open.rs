@@ -67,22 +67,7 @@ impl QuorumNode {
         dir: &Path,
         now_ms: u64,
     ) -> Result<QuorumNode, OpenError> {
-        Self::open_with(config, schema, disk, dir, now_ms, Limits::default())
-    }
-
-    /// As [`QuorumNode::open`], with other sizes.
-    ///
-    /// # Errors
-    /// As [`QuorumNode::open`].
-    pub fn open_with(
-        config: NodeConfig,
-        schema: Arc<dyn ConfigSchema>,
-        disk: Arc<dyn Disk>,
-        dir: &Path,
-        now_ms: u64,
-        limits: Limits,
-    ) -> Result<QuorumNode, OpenError> {
-        Self::open_as(Founding::Allowed, config, schema, disk, dir, now_ms, limits)
+        Self::open_as(Founding::Allowed, config, schema, disk, dir, now_ms, Limits::default())
     }
 
     /// As [`QuorumNode::open_with`], for a replica that may begin a new cluster or must not.

@@ -33,7 +33,7 @@ fn open_in(dir: &Path, assignment: Assignment) -> Replica {
     let config = LogConfig::default();
     let (log, _) = Log::open(Arc::new(OsDisk), dir, config, state, HotBudget::new(0), 0).unwrap();
     let rules = Rules { compacted: true, ..rules() };
-    let mut replica = Replica::new(1, log, rules, assignment, None, 0);
+    let mut replica = Replica::open(1, log, rules, assignment, &[], None, 0);
     replica.set_delete_retention(DAY_MS);
     replica
 }
@@ -152,9 +152,9 @@ fn a_log_that_is_cut_into_what_it_was_compacted_for_gets_the_older_records_again
     write(&mut first, [built(keyed("a", Some("new")))]);
     compact(&mut first, 0);
 
-    let _ = second.assign(assignment(1, 6, 1, &[1]), 1);
+    let _ = second.assign_with_eligible(assignment(1, 6, 1, &[1]), &[], 1);
     write(&mut second, [built(keyed("c", Some("new")))]);
-    let _ = first.assign(assignment(2, 6, 1, &[2]), 1);
+    let _ = first.assign_with_eligible(assignment(2, 6, 1, &[2]), &[], 1);
     follow(&mut first, &second, 0);
     assert_eq!(newest(&second).len(), 3);
     assert_eq!(newest(&first), newest(&second));

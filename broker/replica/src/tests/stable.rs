@@ -97,7 +97,7 @@ fn a_follower_knows_what_is_decided_and_what_a_cut_leaves_undecided() {
     assert_eq!(aborted, []);
 
     // It leads itself, and ends the transactions.
-    let _ = follower.replica.assign(assignment(1, 6, 1, &[1]), 3);
+    let _ = follower.replica.assign_with_eligible(assignment(1, 6, 1, &[1]), &[], 3);
     follower.write(&marker(8));
     assert_eq!(follower.stable(), 1);
     follower.write(&marker(7));
@@ -133,7 +133,7 @@ fn ends_that_are_committed_are_forgotten_when_a_log_is_opened() {
     drop(log);
     for (high_watermark, left) in [(1, Some(0)), (2, None)] {
         let assignment = assignment(2, 5, 0, &[1, 2]);
-        let replica = Replica::new(1, open(), rules(), assignment, Some(high_watermark), 0);
+        let replica = Replica::open(1, open(), rules(), assignment, &[], Some(high_watermark), 0);
         assert_eq!(replica.log().producers().first_unstable(0), left);
     }
 }

@@ -1,6 +1,7 @@
 //! A node whose disk is full.
 
 use super::*;
+use crate::node::Founding;
 
 /// It must go on: topics have to be deleted, and somebody else has to lead.
 #[test]
@@ -10,7 +11,7 @@ fn a_log_that_cannot_be_compacted_does_not_end_the_node() {
     let open = || {
         let (shared, schema): (Arc<dyn Disk>, _) = (Arc::new(disk.clone()), Arc::new(NoConfigs));
         let (config, dir) = (config(0, &[0]), Path::new("/data/m"));
-        QuorumNode::open_with(config, schema, shared, dir, 0, limits).unwrap()
+        QuorumNode::open_as(Founding::Allowed, config, schema, shared, dir, 0, limits).unwrap()
     };
     let mut node = open();
     node.handle(0, Input::Tick, &mut Count(0)).unwrap();
