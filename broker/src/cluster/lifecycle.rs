@@ -262,7 +262,7 @@ impl Lifecycle {
     async fn begin_to_serve(&self) {
         let id = self.cluster.node_id;
         let unfenced =
-            |image: &quorum::MetadataImage| image.broker(id).is_some_and(|broker| !broker.fenced);
+            |image: &MetadataImage| image.broker(id).is_some_and(|broker| !broker.fenced);
         if timeout(REQUEST_TIMEOUT, self.cluster.image.wait_for_opened(unfenced)).await.is_err() {
             return;
         }

@@ -4,6 +4,7 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
+use backoff::Backoff;
 use protocol::ErrorCode;
 use protocol::records::{Batch, RecordsError, batches};
 use thiserror::Error;
@@ -45,12 +46,12 @@ pub(crate) trait Replayed: Send + 'static {
 /// Failed attempts to load a partition. It is tried for as long as it is led: nobody else can serve it then.
 #[derive(Debug)]
 pub(crate) struct Retries {
-    pause: Duration,
+    backoff: Backoff,
 }
 
 impl Default for Retries {
     fn default() -> Self {
-        Self { pause: FIRST_PAUSE }
+        Self { backoff: Backoff::new(FIRST_PAUSE, LONGEST_PAUSE) }
     }
 }
 
@@ -61,10 +62,9 @@ impl Retries {
             return false;
         }
         slot.fail();
-        let (partition, pause) = (slot.led.partition, self.pause);
+        let (partition, pause) = (slot.led.partition, self.backoff.next_delay());
         tracing::warn!(partition, %error, "cannot load {what}; trying again in {pause:?}");
         tokio::time::sleep(pause).await;
-        self.pause = (pause * 2).min(LONGEST_PAUSE);
         true
     }
 }

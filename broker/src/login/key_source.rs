@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use backoff::Backoff;
 use security::sasl::oauth::{KeySet, Token};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
@@ -85,7 +86,7 @@ impl KeySource {
 
     /// Reads the keys again and again.
     pub(super) async fn run(&self) {
-        let mut backoff = self.first_backoff;
+        let mut backoff = Backoff::new(self.first_backoff, self.max_backoff);
         loop {
             let keys = self.place.load().await.map(Arc::new);
             self.known.send_modify(|known| {
@@ -94,11 +95,10 @@ impl KeySource {
             });
             if let Err(why) = keys {
                 tracing::warn!("the keys at {URL} cannot be read: {why}");
-                sleep(backoff).await;
-                backoff = backoff.saturating_mul(2).min(self.max_backoff);
+                sleep(backoff.next_delay()).await;
                 continue;
             }
-            backoff = self.first_backoff;
+            backoff.reset();
             let wanted = async {
                 sleep(self.max_backoff).await;
                 self.wanted.notified().await;

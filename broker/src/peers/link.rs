@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
+use backoff::Backoff;
 use protocol::{Request, frame};
 use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
@@ -128,7 +129,7 @@ impl Link {
         // Whatever becomes of this attempt (its caller may give up in the middle), the next one comes later, and goes to the
         // next place.
         let attempt = self.attempts.fetch_add(1, Ordering::Relaxed);
-        let backoff = MIN_BACKOFF.saturating_mul(1 << attempt.min(10)).min(MAX_BACKOFF);
+        let backoff = Backoff::new(MIN_BACKOFF, MAX_BACKOFF).delay(attempt);
         state.retry_at = Some(Instant::now() + backoff);
         let places = peers.places(self.node, self.channel, attempt);
         let connected = connect_to_any(places, &peers.settings, |place| {

@@ -2,6 +2,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use backoff::Backoff;
 use protocol::messages::fetch_request::ReplicaState;
 use protocol::messages::fetch_response::PartitionData;
 use protocol::messages::{FetchRequest, FetchResponse};
@@ -374,7 +375,7 @@ impl Fetcher {
         self.session.drop(&key);
         let (times, until) = self.failing.entry(key).or_insert((0, Instant::now()));
         let backoff = self.replication.settings.backoff;
-        let backoff = backoff.saturating_mul(1 << (*times).min(10)).min(MAX_BACKOFF.max(backoff));
+        let backoff = Backoff::new(backoff, MAX_BACKOFF.max(backoff)).delay((*times).min(10));
         // A leader that does not know yet that it is one is the rule after every change; the rest is not.
         if *times == 0 && !error.is_passing() {
             tracing::warn!(%partition, leader = self.leader, "cannot replicate; it is tried again: {error}");

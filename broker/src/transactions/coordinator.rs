@@ -342,7 +342,7 @@ impl Inner {
     }
 
     /// Puts a coordinator to work on what was read of its partition.
-    pub(super) fn serve(self: &Arc<Self>, slot: &Arc<Slot>, replay: transactions::Replay) {
+    pub(super) fn serve(self: &Arc<Self>, slot: &Arc<Slot>, replay: Replay) {
         let (epoch, cluster) = (slot.led.epoch, version(&self.image()));
         let (mut coordinator, outputs) =
             Coordinator::new(replay, epoch, cluster, self.settings, self.now());

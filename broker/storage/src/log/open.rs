@@ -12,12 +12,10 @@ use super::segment::{LOG_SUFFIX, Segment, file_name};
 use super::segments::{Opener, tidy};
 use super::walk::Walk;
 use super::{Log, LogShared, ReadError};
-use crate::Disk;
-use crate::DiskError;
-use crate::OpenMode;
 use crate::epochs::LeaderEpochs;
 use crate::failure::LogDirFailure;
 use crate::producers::Producers;
+use crate::{Disk, DiskError, OpenMode};
 
 /// What the log directory's checkpoints say of a log before it is opened.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -14,16 +14,13 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use thiserror::Error;
 
-use crate::Disk;
-use crate::DiskError;
-use crate::DiskFile;
-use crate::OpenMode;
 use crate::checkpoint::{CheckpointError, PartitionName};
 use crate::failure::LogDirFailure;
 use crate::log::{
     Claim, HotBudget, Log, LogConfig, LogShared, OpenError, OpenState, RecoveryReport,
 };
 use crate::names::Names;
+use crate::{Disk, DiskError, DiskFile, OpenMode};
 use offsets::Known;
 
 pub use future::FutureLog;

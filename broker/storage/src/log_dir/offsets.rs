@@ -7,10 +7,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::LogDir;
-use crate::Disk;
-use crate::DiskError;
 use crate::checkpoint::{self, CheckpointError, PartitionName};
 use crate::log::{LOG_SUFFIX, LogShared};
+use crate::{Disk, DiskError};
 
 pub(super) const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 pub(super) const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";

@@ -11,11 +11,9 @@ use std::path::{Path, PathBuf};
 
 use super::offsets::{HIGH_WATERMARKS, RECOVERY_POINTS, START_OFFSETS};
 use super::{DELETE_SUFFIX, Folder, LogDir, STRAY_SUFFIX, UNCLAIMED};
-use crate::DiskError;
-use crate::DiskFailure;
-use crate::OpenMode;
 use crate::checkpoint::PartitionName;
 use crate::log::LOG_SUFFIX;
+use crate::{DiskError, DiskFailure, OpenMode};
 
 /// The longest name that file systems take.
 const MAX_NAME_BYTES: usize = 255;

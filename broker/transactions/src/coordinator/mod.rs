@@ -17,10 +17,8 @@ use std::collections::{HashMap, VecDeque};
 
 use protocol::{ErrorCode, Str};
 
-use crate::Now;
-use crate::Replay;
-use crate::TransactionVersion;
 use crate::transaction::{Producer, Transaction};
+use crate::{Now, Replay, TransactionVersion};
 use requests::Asked;
 use timer::Timer;
 use writes::{Change, Sending};

@@ -11,12 +11,11 @@ use protocol::messages::{
 use protocol::{ErrorCode, Str};
 
 use super::{Answer, Coordinator, MAX_IDS, Output};
-use crate::Now;
-use crate::TransactionVersion;
 use crate::record::by_topic;
 use crate::transaction::{
     Ended, Initialize, Producer, Refusal, State, TopicPartition, Transaction,
 };
+use crate::{Now, TransactionVersion};
 
 /// What EndTxn asks for.
 #[derive(Debug, Clone, Copy)]

@@ -8,10 +8,9 @@ use protocol::Str;
 use super::requests::Asked;
 use super::writes::Change;
 use super::{Coordinator, Held, MAX_IDS, Output, Settings};
-use crate::Now;
-use crate::TransactionVersion;
 use crate::record;
 use crate::transaction::{Refusal, State, UNLIMITED_MS};
+use crate::{Now, TransactionVersion};
 
 /// Of one batch of tombstones: a partition refuses larger ones, and would each time.
 const MAX_BATCH_BYTES: usize = 256 * 1024;

@@ -5,14 +5,14 @@
 use std::collections::BTreeSet;
 use std::mem;
 
+use backoff::Backoff;
 use protocol::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use protocol::{ErrorCode, Str};
 
 use super::{Answer, Coordinator, Held, Output};
-use crate::Now;
-use crate::TransactionVersion;
 use crate::record::{self, KeyValue, by_topic};
 use crate::transaction::{Producer, State, TopicPartition, Transaction};
+use crate::{Now, TransactionVersion};
 
 /// Names a write of one coordinator.
 pub type WriteId = u64;
@@ -75,7 +75,7 @@ pub(super) struct Sending {
     number: u64,
     /// Which have to be sent, at once or again.
     to_send: BTreeSet<TopicPartition>,
-    pause_ms: u64,
+    backoff: Backoff,
     is_paused: bool,
 }
 
@@ -195,7 +195,7 @@ impl<W> Coordinator<W> {
         let sending = held.sending.get_or_insert_with(|| Sending {
             number,
             to_send: transaction.partitions.clone(),
-            pause_ms: FIRST_PAUSE_MS,
+            backoff: Backoff::from_millis(FIRST_PAUSE_MS, LONGEST_PAUSE_MS),
             is_paused: false,
         });
         sending.is_paused = false;
@@ -221,8 +221,7 @@ impl<W> Coordinator<W> {
         let sending = self.ids.get_mut(id).and_then(|held| held.sending.as_mut());
         let Some(sending) = sending.filter(|sending| !sending.is_paused) else { return };
         sending.is_paused = true;
-        self.timer.go_on_at(now.monotonic_ms + sending.pause_ms, id);
-        sending.pause_ms = (sending.pause_ms * 2).min(LONGEST_PAUSE_MS);
+        self.timer.go_on_at(now.monotonic_ms + sending.backoff.next_delay().as_millis() as u64, id);
     }
 
     /// Partitions have answered to markers, or their leaders have not in time (REQUEST_TIMED_OUT). A partition that does not exist any

@@ -34,9 +34,8 @@ use super::segment::Segment;
 use super::{
     AbortedSearch, AbortedTransaction, Log, LogConfig, LogShared, OffsetPosition, OpenError,
 };
-use crate::Disk;
-use crate::DiskError;
 use crate::producers::LastBatch;
+use crate::{Disk, DiskError};
 use outcomes::Outcomes;
 use progress::Progress;
 
