@@ -271,11 +271,7 @@ impl Replica {
     }
 
     #[cfg(feature = "planted")]
-    fn is_left_out(
-        &self,
-        follower: &crate::leader::Progress,
-        leader: &crate::leader::Leader,
-    ) -> bool {
+    fn is_left_out(&self, follower: &Progress, leader: &crate::leader::Leader) -> bool {
         let in_sync = self.assignment.isr.contains(&follower.id);
         (self.has(crate::Planted::MaximalIsrIgnored) && !in_sync)
             || (self.has(crate::Planted::ShrinkTakenForDecided)

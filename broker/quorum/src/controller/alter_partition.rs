@@ -95,7 +95,7 @@ impl Command for AlterPartition {
         }
         let mut draft = Draft::of(controller);
         let answer = self.partitions.iter().map(|change| {
-            #[cfg(feature = "planted")]
+            #[cfg(any(test, feature = "planted"))]
             let change = &by_name(controller, self.broker_id, change);
             let record = decide(controller, &draft.image, self.broker_id, change)?;
             draft.add(record.into_iter().collect());
@@ -107,7 +107,7 @@ impl Command for AlterPartition {
 }
 
 /// The mistake of taking a deleted topic for whatever the leader leads instead.
-#[cfg(feature = "planted")]
+#[cfg(any(test, feature = "planted"))]
 fn by_name(controller: &Controller, leader: i32, change: &IsrChange) -> IsrChange {
     let image = &controller.image;
     let mut change = change.clone();
@@ -153,13 +153,13 @@ fn decide(
     if before.leader != leader && !withdraws {
         return Err(IsrError::Fenced("another broker leads the partition"));
     }
-    #[cfg(feature = "planted")]
+    #[cfg(any(test, feature = "planted"))]
     let known_partition_epoch = if controller.has(super::Planted::PartitionEpochIgnored) {
         before.partition_epoch
     } else {
         change.partition_epoch
     };
-    #[cfg(not(feature = "planted"))]
+    #[cfg(not(any(test, feature = "planted")))]
     let known_partition_epoch = change.partition_epoch;
     if known_partition_epoch < before.partition_epoch {
         return Err(IsrError::StalePartition(before.partition_epoch));
@@ -176,7 +176,7 @@ fn decide(
         // The leader itself may be about to stop; whoever joins must be there, in the life that the leader has seen.
         let joins = !before.isr.contains(id);
         let known = image.broker(*id);
-        #[cfg(feature = "planted")]
+        #[cfg(any(test, feature = "planted"))]
         let epoch = if controller.has(super::Planted::BrokerEpochIgnored) { &-1 } else { epoch };
         let fits =
             known.is_some_and(|b| (!joins || b.is_active()) && (*epoch < 0 || *epoch == b.epoch));

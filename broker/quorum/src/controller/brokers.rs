@@ -96,14 +96,14 @@ impl Command for RegisterBroker {
             }
         }
         let loss = before.map_or(self.loss_of_a_stranger(), |before| self.loss_since(before));
-        #[cfg(feature = "planted")]
+        #[cfg(any(test, feature = "planted"))]
         let loss = if before.is_none() && controller.has(super::Planted::UnregisteredStaysEligible)
         {
             Loss::Nothing
         } else {
             loss
         };
-        #[cfg(feature = "planted")]
+        #[cfg(any(test, feature = "planted"))]
         let loss = match loss {
             Loss::Disk if controller.has(super::Planted::EmptyDiskInSync) => Loss::Nothing,
             Loss::Tail if controller.has(super::Planted::OldDiskInSync) => Loss::Nothing,

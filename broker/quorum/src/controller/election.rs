@@ -147,7 +147,7 @@ impl Candidates<'_> {
     }
 
     /// [`super::Planted::AnybodyLeads`].
-    #[cfg(feature = "planted")]
+    #[cfg(any(test, feature = "planted"))]
     pub(super) fn elect_anybody(&self) -> Elected {
         let present = self.partition.replicas.iter().copied().find(|id| self.may_lead(*id));
         match present {

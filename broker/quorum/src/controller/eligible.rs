@@ -20,7 +20,7 @@ pub(super) fn after_configs(controller: &Controller, before: &MetadataImage, dra
         let known = before.topic_by_id(&topic.id);
         known.is_some_and(|known| minimum(before, known) != minimum(&draft.image, topic))
     };
-    #[cfg(feature = "planted")]
+    #[cfg(any(test, feature = "planted"))]
     if controller.has(super::Planted::EligibleByOldMinimum) {
         let records = who_left_before(controller, &draft.image, changed);
         return draft.add(records);
@@ -31,7 +31,7 @@ pub(super) fn after_configs(controller: &Controller, before: &MetadataImage, dra
 
 /// The mistake of taking for eligible whoever is not in sync while there are fewer than the new minimum: they may have left when the
 /// old one let the leader commit without them.
-#[cfg(feature = "planted")]
+#[cfg(any(test, feature = "planted"))]
 fn who_left_before(
     controller: &Controller,
     image: &MetadataImage,

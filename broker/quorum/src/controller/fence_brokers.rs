@@ -18,7 +18,7 @@ impl Command for FenceSilentBrokers {
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
         let image = controller.image.clone();
         let expired = controller.sessions.expired(&image, self.now_ms);
-        #[cfg(feature = "planted")]
+        #[cfg(any(test, feature = "planted"))]
         let expired =
             if controller.has(super::Planted::NeverFences) { Vec::new() } else { expired };
         let mut draft = Draft::of(controller);

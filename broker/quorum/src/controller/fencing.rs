@@ -28,7 +28,7 @@ pub(super) fn fenced(controller: &Controller, draft: &mut Draft, broker: i32) {
 
 /// A broker is gone for good. Whoever registers under its id later may have an empty disk, so nothing that it held counts.
 pub(super) fn unregistered(controller: &Controller, draft: &mut Draft, broker: i32) {
-    #[cfg(feature = "planted")]
+    #[cfg(any(test, feature = "planted"))]
     if controller.has(super::Planted::UnregisteredStaysEligible) {
         return fenced(controller, draft, broker);
     }
@@ -122,7 +122,7 @@ pub(super) fn registered(controller: &Controller, draft: &mut Draft, broker: i32
         Some(match loss {
             Loss::Disk => edit.waiting_for(starts).lost_disk(broker),
             Loss::Tail => edit.waiting_for(starts).lost_tail(broker),
-            #[cfg(feature = "planted")]
+            #[cfg(any(test, feature = "planted"))]
             Loss::Nothing if controller.has(super::Planted::NoNewEpoch) && is_alone(partition) => {
                 edit.expecting(broker)
             }

@@ -24,7 +24,7 @@ mod heartbeat;
 mod names;
 mod partition_edit;
 mod placement;
-#[cfg(feature = "planted")]
+#[cfg(any(test, feature = "planted"))]
 mod planted;
 mod producer_ids;
 mod read_barrier;
@@ -60,7 +60,7 @@ pub use fence_brokers::{FenceBroker, FenceDeadBrokers, FenceSilentBrokers};
 pub use heartbeat::{BrokerHeartbeat, HeartbeatAnswer, HeartbeatError};
 pub use names::{NameError, check_topic_name};
 pub use placement::PlacementError;
-#[cfg(feature = "planted")]
+#[cfg(any(test, feature = "planted"))]
 pub use planted::Planted;
 pub use producer_ids::{AllocateProducerIds, ProducerIdBlock, ProducerIdError};
 pub use read_barrier::ReadBarrier;
@@ -163,7 +163,7 @@ pub struct Controller {
     reviewed: bool,
     /// Brokers that were starting when leaders were looked for last.
     starting: BTreeSet<i32>,
-    #[cfg(feature = "planted")]
+    #[cfg(any(test, feature = "planted"))]
     planted: Option<Planted>,
 }
 
@@ -182,7 +182,7 @@ impl Controller {
             sessions,
             reviewed: false,
             starting: BTreeSet::new(),
-            #[cfg(feature = "planted")]
+            #[cfg(any(test, feature = "planted"))]
             planted: None,
         }
     }

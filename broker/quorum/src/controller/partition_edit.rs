@@ -189,7 +189,7 @@ impl<'a> PartitionEdit<'a> {
         }
         let stays = |id: &i32| !after.removing.contains(id);
         let isr: Vec<i32> = after.isr.iter().copied().filter(stays).collect();
-        #[cfg(feature = "planted")]
+        #[cfg(any(test, feature = "planted"))]
         let isr = if self.rules.planted == Some(super::Planted::ReassignedBeforeInSync) {
             after.adding.iter().copied().chain(isr).collect()
         } else {
@@ -252,14 +252,14 @@ impl<'a> PartitionEdit<'a> {
     }
 
     fn elect(&self) -> Elected {
-        #[cfg(feature = "planted")]
+        #[cfg(any(test, feature = "planted"))]
         let election = match self.election {
             Election::Unclean if self.rules.planted == Some(super::Planted::EmptyLogLeads) => {
                 Election::Any
             }
             other => other,
         };
-        #[cfg(not(feature = "planted"))]
+        #[cfg(not(any(test, feature = "planted")))]
         let election = self.election;
         let candidates = Candidates {
             image: self.image,
@@ -270,7 +270,7 @@ impl<'a> PartitionEdit<'a> {
             excluded: self.excluded,
             included: self.included,
         };
-        #[cfg(feature = "planted")]
+        #[cfg(any(test, feature = "planted"))]
         if self.rules.planted == Some(super::Planted::AnybodyLeads) {
             return candidates.elect_anybody();
         }
