@@ -5,7 +5,7 @@ use std::mem;
 
 use protocol::Str;
 
-use super::producer_ids::Asked;
+use super::requests::Asked;
 use super::writes::Change;
 use super::{Coordinator, Held, MAX_IDS, Output, Settings};
 use crate::record;

@@ -1,0 +1,124 @@
+//! All sessions of a broker, and which one a request belongs to.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI32, Ordering};
+
+use parking_lot::Mutex;
+use protocol::ErrorCode;
+use protocol::messages::FetchRequest;
+
+use super::entries::State;
+use super::{FIRST_EPOCH, following};
+use crate::partition::{Reader, SessionNews};
+
+/// All sessions of this broker.
+#[derive(Debug, Default)]
+pub(crate) struct Sessions {
+    sessions: Mutex<HashMap<i32, Arc<Session>>>,
+    last_id: AtomicI32,
+}
+
+#[derive(Debug)]
+pub(crate) struct Session {
+    pub(crate) id: i32,
+    /// Who fetches, and as what it was registered then; the time is that of the last fetch.
+    reader: Mutex<Reader>,
+    pub(crate) news: Arc<SessionNews>,
+    pub(crate) state: Mutex<State>,
+}
+
+/// Whether two fetches are of the same follower in the same registration.
+fn is_same(one: &Reader, other: &Reader) -> bool {
+    let registration = |reader: &Reader| match reader {
+        Reader::Follower { broker_epoch, registered, .. } => Some((*broker_epoch, *registered)),
+        Reader::Consumer { .. } | Reader::Own => None,
+    };
+    follower(one) == follower(other) && registration(one) == registration(other)
+}
+
+fn follower(reader: &Reader) -> Option<i32> {
+    match reader {
+        Reader::Follower { id, .. } => Some(*id),
+        Reader::Consumer { .. } | Reader::Own => None,
+    }
+}
+
+fn last_fetch_ms(reader: &Reader) -> i64 {
+    match reader {
+        Reader::Follower { monotonic_ms, .. } => *monotonic_ms,
+        Reader::Consumer { .. } | Reader::Own => 0,
+    }
+}
+
+/// Forgets the session that a follower leaves for another one. A fetch that waits in it is answered: the next ones on its connection
+/// would have to wait as long.
+fn replace(sessions: &mut HashMap<i32, Arc<Session>>, id: i32, reader: &Reader) {
+    // The id may be from before a restart of this broker, and another follower's by now.
+    let is_own = |session: &Arc<Session>| follower(&session.reader.lock()) == follower(reader);
+    if sessions.get(&id).is_some_and(is_own)
+        && let Some(session) = sessions.remove(&id)
+    {
+        session.news.end();
+    }
+}
+
+/// Only followers have sessions, and each needs its own: with fewer slots they would take them from each other for ever.
+const MIN_SLOTS: usize = 1_000;
+
+impl Sessions {
+    /// The session of a request, counted on. No more than `slots` are kept (`max.incremental.fetch.session.cache.slots`), but
+    /// [`MIN_SLOTS`] in any case; who is longest without a fetch goes first.
+    pub(crate) fn of(
+        &self,
+        request: &FetchRequest,
+        reader: Reader,
+        slots: usize,
+    ) -> Result<Arc<Session>, ErrorCode> {
+        let mut sessions = self.sessions.lock();
+        if request.session_epoch == FIRST_EPOCH {
+            replace(&mut sessions, request.session_id, &reader);
+            return Ok(self.begin(&mut sessions, reader, slots));
+        }
+        let unknown = ErrorCode::FETCH_SESSION_ID_NOT_FOUND;
+        let session = Arc::clone(sessions.get(&request.session_id).ok_or(unknown)?);
+        if !is_same(&session.reader.lock(), &reader) {
+            sessions.remove(&request.session_id);
+            return Err(unknown);
+        }
+        drop(sessions);
+        let mut state = session.state.lock();
+        if state.next_epoch != request.session_epoch {
+            return Err(ErrorCode::INVALID_FETCH_SESSION_EPOCH);
+        }
+        state.next_epoch = following(state.next_epoch);
+        drop(state);
+        *session.reader.lock() = reader;
+        Ok(session)
+    }
+
+    fn begin(
+        &self,
+        sessions: &mut HashMap<i32, Arc<Session>>,
+        reader: Reader,
+        slots: usize,
+    ) -> Arc<Session> {
+        if sessions.len() >= slots.max(MIN_SLOTS) {
+            let oldest = sessions.values().min_by_key(|s| last_fetch_ms(&s.reader.lock()));
+            if let Some(id) = oldest.map(|session| session.id) {
+                sessions.remove(&id);
+            }
+        }
+        // Ids are positive; the map is small against their number.
+        let next = |last: i32| Some(following(last));
+        let last = self.last_id.fetch_update(Ordering::AcqRel, Ordering::Acquire, next);
+        let session = Arc::new(Session {
+            id: following(last.unwrap_or_default()),
+            reader: Mutex::new(reader),
+            news: Arc::default(),
+            state: Mutex::new(State::new()),
+        });
+        sessions.insert(session.id, Arc::clone(&session));
+        session
+    }
+}
