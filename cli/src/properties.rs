@@ -28,8 +28,8 @@ pub(crate) fn parse_pair(text: &str) -> Result<(String, String), String> {
 
 #[cfg(test)]
 mod tests {
-    use connect::config::properties::parse;
-    use proptest::prelude::*;
+    #[cfg(feature = "kubernetes")]
+    use {connect::config::properties::parse, proptest::prelude::*};
 
     use super::*;
 

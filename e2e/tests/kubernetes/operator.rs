@@ -1,5 +1,8 @@
 //! The operator, installed by its chart as users do; once for all tests.
 
+#[cfg(feature = "kubernetes-long")]
+pub(crate) mod fail_points;
+
 use std::process::Command;
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -79,68 +82,6 @@ pub(crate) fn pods() -> Result<Vec<Pod>> {
 pub(crate) fn leader() -> Result<String> {
     let field = "jsonpath={.spec.holderIdentity}";
     in_namespace(&["get", "lease", "vltava-operator", "--output", field])
-}
-
-/// How the operator ends at a fail point.
-const EXIT_CODE: i64 = 86;
-
-/// An operator that dies once at each step of what it does, as long as this lives.
-#[derive(Debug)]
-pub(crate) struct FailPoints {
-    /// The operator's pod: its containers die, and it stays.
-    pod: Option<Pod>,
-}
-
-impl FailPoints {
-    pub(crate) fn install() -> Result<Self> {
-        let mut guard = Self { pod: None };
-        install(&[
-            // The one that dies is the one that leads.
-            "--set",
-            "replicas=1",
-            "--set-json",
-            r#"extraEnv=[{"name":"VLTAVA_FAIL_POINTS","value":"/fail-points"}]"#,
-            "--set-json",
-            r#"extraVolumes=[{"name":"fail-points","emptyDir":{}}]"#,
-            "--set-json",
-            r#"extraVolumeMounts=[{"name":"fail-points","mountPath":"/fail-points"}]"#,
-        ])?;
-        let pods = pods()?;
-        ensure!(pods.len() == 1, "not one operator: {pods:?}");
-        guard.pod = pods.into_iter().next();
-        Ok(guard)
-    }
-
-    /// Fails unless the operator has died once at each of these, which are sorted, and in no other way.
-    pub(crate) fn died_at(&self, steps: &[&str]) -> Result<()> {
-        let after = objects()?;
-        ensure!(after.len() == 1, "{} operators", after.len());
-        let container = &after[0]["status"]["containerStatuses"][0];
-        let ended = &container["lastState"]["terminated"];
-        let died: Vec<&str> =
-            ended["message"].as_str().context("it did not say where it died")?.lines().collect();
-        eprintln!("the operator died {} times: {}", container["restartCount"], died.join(" "));
-        ensure!(ended["exitCode"] == EXIT_CODE, "it ended otherwise: {ended}");
-        ensure!(died == steps, "it died at {died:?}");
-        let uid = self.pod.as_ref().map(|pod| pod.uid.as_str());
-        ensure!(after[0]["metadata"]["uid"].as_str() == uid, "it is another pod");
-        ensure!(container["restartCount"] == steps.len(), "restarts: {container}");
-        Ok(())
-    }
-
-    /// An operator without again.
-    pub(crate) fn remove(self) -> Result<()> {
-        std::mem::forget(self);
-        install(&[])
-    }
-}
-
-impl Drop for FailPoints {
-    fn drop(&mut self) {
-        if let Err(error) = install(&[]) {
-            eprintln!("the operator with fail points is still there: {error:#}");
-        }
-    }
 }
 
 /// Restarts the operator with its log at the finest level.

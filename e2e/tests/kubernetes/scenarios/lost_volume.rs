@@ -5,7 +5,8 @@ use anyhow::Result;
 use e2e::scenario::Scenario;
 
 use super::emptied::emptied;
-use crate::operator::{self, FailPoints};
+use crate::operator;
+use crate::operator::fail_points::FailPoints;
 
 /// All steps of a replacement: the broker's vote goes, then its volume, then it gets its vote again.
 const STEPS: [&str; 9] = [

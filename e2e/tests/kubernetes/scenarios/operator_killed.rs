@@ -3,7 +3,8 @@
 use anyhow::{Result, ensure};
 use e2e::scenario::Scenario;
 
-use crate::operator::{self, FailPoints};
+use crate::operator;
+use crate::operator::fail_points::FailPoints;
 
 /// All steps of a scale-down that gives a vote and takes one. An operator dies once at each.
 const STEPS: [&str; 14] = [
