@@ -34,7 +34,7 @@ pub(crate) async fn run(logs: Arc<Maintenance>, shutdown: CancellationToken) {
             (compactor, worked)
         };
         let (back, worked) = tokio::task::spawn_blocking(work).await.unwrap_or_else(|error| {
-            tracing::error!(%error, "compaction ended badly; it begins anew");
+            tracing::error!(%error, "compaction failed; restarting it");
             Default::default()
         });
         compactor = back;

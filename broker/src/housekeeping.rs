@@ -51,7 +51,7 @@ pub(crate) async fn run(logs: Arc<Maintenance>, shutdown: CancellationToken) {
         // Most read and remove files, and all look at every partition: not on a worker thread.
         let done = tokio::task::spawn_blocking(move || work.run(&logs)).await;
         if let Err(error) = done {
-            tracing::error!(%error, "housekeeping failed; it is tried again");
+            tracing::error!(%error, "housekeeping failed; will retry");
         }
     }
 }

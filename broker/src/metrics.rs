@@ -143,7 +143,7 @@ impl Metrics {
         );
         registry.register(
             "throttled_replication_bytes_in",
-            "Bytes taken by replicas here that are not in sync, under a replication throttle",
+            "Bytes received by local replicas that are not in sync, under a replication throttle",
             throttled_bytes_in.clone(),
         );
         let (reassignment_bytes_out, reassignment_bytes_in) =
@@ -155,7 +155,7 @@ impl Metrics {
         );
         registry.register(
             "reassignment_bytes_in",
-            "Bytes taken by replicas here that a reassignment adds, until they are in sync",
+            "Bytes received by local replicas that a reassignment adds, until they are in sync",
             reassignment_bytes_in.clone(),
         );
         let uncompacted_partitions = Gauge::default();
@@ -179,7 +179,7 @@ impl Metrics {
         let partition_errors = Family::default();
         registry.register(
             "partition_errors",
-            "Error codes answered for partitions of Produce and Fetch requests",
+            "Error codes returned for partitions of Produce and Fetch requests",
             partition_errors.clone(),
         );
         Self {

@@ -22,10 +22,10 @@ enum ProducerIdsError {
     #[error(transparent)]
     NoController(#[from] NoController),
     /// A refusal.
-    #[error("the controller gives no producer ids: {0}")]
+    #[error("the controller did not allocate producer ids: {0}")]
     Refused(&'static str),
     /// The controller was asked for another producer while this one waited, and has given nothing.
-    #[error("the controller has just given none")]
+    #[error("a recent allocation request to the controller failed")]
     JustFailed,
 }
 

@@ -21,19 +21,22 @@ pub(crate) struct Roles {
 pub enum RolesError {
     /// A broker among the voters.
     #[error(
-        "node {0} has the role broker alone, so controller.quorum.voters must not name it; add the role controller, or name other voters"
+        "node {0} has only the broker role, so controller.quorum.voters must not name it; add \
+         the controller role, or list other voters"
     )]
     BrokerVotes(i32),
     /// A broker that does not know where the controllers are.
     #[error(
-        "a node with the role broker alone must be told where controllers are: set controller.quorum.voters or controller.quorum.bootstrap.servers"
+        "a node with only the broker role needs the controllers' addresses: set \
+         controller.quorum.voters or controller.quorum.bootstrap.servers"
     )]
     NoControllers,
     /// A node that may not found a cluster, and has no way to find one.
     #[error(
-        "this node has no metadata and must not begin a cluster (--join-only, controller.quorum.found.enable=false), but it knows \
-         no other node: set controller.quorum.bootstrap.servers to brokers of the cluster that it joins, or, if there is none, \
-         start it without --join-only and with an empty data folder"
+        "this node has no metadata and must not bootstrap a cluster (--join-only, \
+         controller.quorum.found.enable=false), but it knows no other node: set \
+         controller.quorum.bootstrap.servers to brokers of the cluster to join, or, to create a \
+         cluster, start it without --join-only and with an empty data directory"
     )]
     NobodyToJoin,
     /// An address that is none.

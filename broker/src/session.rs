@@ -133,7 +133,9 @@ pub(crate) enum CloseReason {
     #[error("idle for too long")]
     Idle,
     /// The broker is stopping, or a client that has not logged in must make room for others.
-    #[error("the broker is stopping, or needs room for other clients that log in")]
+    #[error(
+        "the broker is stopping, or evicted the connection so that other clients can authenticate"
+    )]
     Shutdown,
     /// Its address opens more connections than its quota allows.
     #[error("its address is above its connection_creation_rate")]
@@ -142,7 +144,7 @@ pub(crate) enum CloseReason {
     #[error(transparent)]
     Handshake(#[from] HandshakeError),
     /// The handshake and the login have a deadline.
-    #[error("the client has not finished its TLS handshake or its login in time")]
+    #[error("the TLS handshake or authentication timed out")]
     NoLogin,
     /// The same for a connection that only watches or probes the port.
     #[error("the client has sent nothing")]
@@ -158,7 +160,8 @@ pub(crate) enum CloseReason {
     Io(#[from] std::io::Error),
     /// The length in front of a frame is negative or above `socket.request.max.bytes`.
     #[error(
-        "a frame of {len} bytes is refused, the limit is {max} (socket.request.max.bytes; before a login sasl.server.max.receive.size)"
+        "a frame of {len} bytes exceeds the limit of {max} (socket.request.max.bytes, or \
+         sasl.server.max.receive.size before authentication)"
     )]
     FrameLength {
         /// As sent.
@@ -167,7 +170,7 @@ pub(crate) enum CloseReason {
         max: usize,
     },
     /// The frame is not a request that we can read.
-    #[error("a request that cannot be read: {0}")]
+    #[error("cannot decode a request: {0}")]
     Malformed(#[from] DecodeError),
     /// The client has not logged in, or its session is over.
     #[error("{0}")]
@@ -184,7 +187,7 @@ pub(crate) enum CloseReason {
     #[error("this node does not know the ACLs yet")]
     AclsNotKnown,
     /// The response could not be encoded, which is a bug of ours.
-    #[error("a response that cannot be encoded: {0}")]
+    #[error("cannot encode a response: {0}")]
     Response(#[from] EncodeError),
     /// A produce with acks=0 failed: closing is the only way to tell.
     #[error("a produce request with acks=0 failed with {0}")]

@@ -18,7 +18,7 @@ pub(crate) struct StaticVoters {
 /// The config cannot be read.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error(
-    "controller.quorum.voters: `{0}` is not of the form id@host:port; list every voter so, separated by commas"
+    "controller.quorum.voters: `{0}` is not of the form id@host:port; separate voters with commas"
 )]
 pub struct VotersError(String);
 

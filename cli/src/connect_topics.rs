@@ -9,7 +9,7 @@ use connect::WorkerConfig;
 pub(crate) fn take(config: &mut WorkerConfig) -> Result<(), String> {
     for key in config.take_uniform_topics().map_err(|problem| problem.message)? {
         tracing::warn!(
-            "{key} has no effect: only vltava connect-distributed gives each topic settings of its own"
+            "{key} has no effect: only vltava connect-distributed supports per-topic settings"
         );
     }
     Ok(())

@@ -45,7 +45,8 @@ async fn within(patience: Duration, file: &Path) -> anyhow::Result<Option<String
         Err(_) => {
             tracing::warn!(
                 file = %file.display(),
-                "the pod has no label {ZONE} after {} s: the broker has no rack until it restarts; is the operator away?",
+                "the pod has no label {ZONE} after {} s: the broker has no rack until it \
+                 restarts; is the operator running?",
                 patience.as_secs()
             );
             String::new()
@@ -78,7 +79,7 @@ mod tests {
         let zone = |zone: &str| format!("{others}topology.kubernetes.io/zone=\"{zone}\"");
         assert_eq!(rack(&zone("eu-1.a")).await.as_deref(), Some("eu-1.a"));
         assert_eq!(rack(&zone("")).await, None);
-        assert_eq!(rack(others).await, None, "nobody has labelled the pod");
+        assert_eq!(rack(others).await, None, "the pod has no zone label");
     }
 
     #[tokio::test]

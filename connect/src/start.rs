@@ -155,7 +155,7 @@ impl Running {
         // It has ended already only when it has failed.
         let _ = self.worker.events.send(Message::Event(Event::Closing)).await;
         if let Err(error) = self.executor.await {
-            tracing::error!(%error, "the herder ended badly");
+            tracing::error!(%error, "the herder failed");
         }
     }
 }
@@ -179,10 +179,7 @@ fn parse_status(record: &LogRecord, skipped: &Counter) -> Option<StatusRecord> {
     let status = key.and_then(|key| StatusRecord::parse(key, record.value.as_deref()));
     if status.is_none() {
         skipped.inc();
-        tracing::warn!(
-            ?key,
-            "passing over a record of the status topic that is not in Kafka's format"
-        );
+        tracing::warn!(?key, "skipping a record of the status topic that is not in Kafka's format");
     }
     status
 }
@@ -190,8 +187,8 @@ fn parse_status(record: &LogRecord, skipped: &Counter) -> Option<StatusRecord> {
 fn parse_config(record: &LogRecord, skipped: &Counter) -> Option<ConfigRecord> {
     match key_of(record).map(|key| ConfigRecord::parse(key, record.value.as_deref())) {
         Some(Ok(config)) => return config,
-        Some(Err(error)) => tracing::warn!(%error, "passing over a record"),
-        None => tracing::warn!("passing over a record of the config topic: its key is no text"),
+        Some(Err(error)) => tracing::warn!(%error, "skipping a record"),
+        None => tracing::warn!("skipping a record of the config topic: its key is not text"),
     }
     skipped.inc();
     None

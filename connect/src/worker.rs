@@ -227,7 +227,7 @@ impl WorkerHandle {
     pub async fn shutdown(self) {
         self.stop.cancel();
         if let Err(error) = self.worker.await {
-            tracing::error!(%error, "the worker ended badly");
+            tracing::error!(%error, "the worker failed");
         }
         let abort = self.rest.abort_handle();
         if tokio::time::timeout(REST_TIMEOUT, self.rest).await.is_err() {

@@ -20,7 +20,9 @@ use crate::rules::fixed_ref;
     derive = "PartialEq",
     shortname = "vrb",
     category = "vltava",
-    doc = "Moves of partitions that give the brokers of a Cluster equal shares. They are proposed first, and made once a person approves. A Cluster that grows or shrinks moves its partitions by itself and needs none.",
+    doc = "Partition reassignments that balance the brokers of a Cluster. They are proposed first, and \
+     executed once you approve them. Scaling a Cluster moves partitions automatically and needs \
+     no Rebalance.",
     printcolumn(
         name = "Ready",
         type_ = "string",
@@ -31,7 +33,7 @@ use crate::rules::fixed_ref;
         name = "Status",
         type_ = "string",
         json_path = ".status.conditions[?(@.type==\"Ready\")].reason",
-        description = "Why, in a word."
+        description = "Reason of the Ready condition."
     ),
     printcolumn(
         name = "Phase",
@@ -49,7 +51,7 @@ use crate::rules::fixed_ref;
         name = "Approved",
         type_ = "boolean",
         json_path = ".spec.approved",
-        description = "Whether the moves may be made."
+        description = "Whether the proposal is approved."
     ),
     printcolumn(
         name = "Moves",
@@ -67,13 +69,13 @@ use crate::rules::fixed_ref;
         name = "Age",
         type_ = "date",
         json_path = ".metadata.creationTimestamp",
-        description = "Since the object was created."
+        description = "Time since the object was created."
     ),
     printcolumn(
         name = "Message",
         type_ = "string",
         json_path = ".status.conditions[?(@.type==\"Ready\")].message",
-        description = "Why, for people."
+        description = "Message of the Ready condition."
     )
 )]
 #[kube(validation = fixed_ref("phase", "clusterRef", "clusterRef cannot be changed once there is a proposal, which is for one cluster; create another Rebalance instead"))]

@@ -42,8 +42,8 @@ pub(crate) fn fixed_storage_class(storage: &str) -> Rule {
 /// neither Services nor pods, so that such names work there: it is `find` and not `matches`.
 pub(crate) fn workload_name(kind: &str) -> Rule {
     let message = format!(
-        "the name of a {kind} has lower case letters, digits and '-' only, and begins with a letter: the names of its Services and pods \
-         grow from it"
+        "the name of a {kind} has lower case letters, digits and '-' only, and begins with a \
+         letter: the names of its Services and pods are derived from it"
     );
     Rule::new(IS_WORKLOAD_NAME).message(&*message)
 }

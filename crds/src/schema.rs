@@ -33,14 +33,12 @@ fn canonical_schema(schema: &JSONSchemaProps, waiting: &str) -> JSONSchemaProps 
     let Ok(mut value) = serde_json::to_value(schema) else { return schema.clone() };
     clean(&mut value);
     if let Some(status) = value.pointer_mut("/properties/status").and_then(Value::as_object_mut) {
-        status.insert(
-            "description".to_owned(),
-            json!("What the object is, as the operator last saw it."),
-        );
+        status
+            .insert("description".to_owned(), json!("Most recently observed state of the object."));
         status.insert("default".to_owned(), first_status(waiting));
     }
     if let Some(spec) = value.pointer_mut("/properties/spec").and_then(Value::as_object_mut) {
-        spec.entry("description").or_insert_with(|| json!("What the object should be."));
+        spec.entry("description").or_insert_with(|| json!("Desired state of the object."));
     }
     serde_json::from_value(value).unwrap_or_else(|_| schema.clone())
 }

@@ -41,13 +41,13 @@ pub fn service_name(name: &str) -> String {
         name = "Ready",
         type_ = "string",
         json_path = ".status.conditions[?(@.type==\"Ready\")].status",
-        description = "Whether every instance serves as the spec asks."
+        description = "Whether all instances are ready and match the spec."
     ),
     printcolumn(
         name = "Status",
         type_ = "string",
         json_path = ".status.conditions[?(@.type==\"Ready\")].reason",
-        description = "Why, in a word."
+        description = "Reason of the Ready condition."
     ),
     printcolumn(
         name = "Cluster",
@@ -59,7 +59,7 @@ pub fn service_name(name: &str) -> String {
         name = "Instances",
         type_ = "integer",
         json_path = ".spec.replicas",
-        description = "Instances that the spec asks for."
+        description = "Desired number of instances."
     ),
     printcolumn(
         name = "Up",
@@ -78,19 +78,20 @@ pub fn service_name(name: &str) -> String {
         name = "Age",
         type_ = "date",
         json_path = ".metadata.creationTimestamp",
-        description = "Since the object was created."
+        description = "Time since the object was created."
     ),
     printcolumn(
         name = "Message",
         type_ = "string",
         json_path = ".status.conditions[?(@.type==\"Ready\")].message",
-        description = "Why, for people."
+        description = "Message of the Ready condition."
     )
 )]
 #[kube(validation = workload_name("SchemaRegistry"))]
 #[kube(validation = fixed_ref("selector", "clusterRef", "clusterRef cannot be changed once the instances exist: the schemas live in the cluster; create another SchemaRegistry instead"))]
-#[kube(validation = fixed("selector", "config", "self.spec.config.kafkastore__dot__topic == oldSelf.spec.config.kafkastore__dot__topic", "kafkastore.topic cannot be changed once the instances exist: ids in records would stand for other schemas; create another SchemaRegistry instead"))]
-#[kube(validation = Rule::new("size(self.metadata.name) <= 40").message("the name of a SchemaRegistry has at most 40 characters: the names of its pods and Services grow from it"))]
+#[kube(validation = fixed("selector", "config", "self.spec.config.kafkastore__dot__topic == oldSelf.spec.config.kafkastore__dot__topic", "kafkastore.topic cannot be changed once the instances exist: ids in records would refer to \
+ other schemas; create another SchemaRegistry instead"))]
+#[kube(validation = Rule::new("size(self.metadata.name) <= 40").message("the name of a SchemaRegistry has at most 40 characters: the names of its pods and Services are derived from it"))]
 pub struct SchemaRegistrySpec {
     /// Cluster that keeps the schemas.
     pub cluster_ref: LocalRef,

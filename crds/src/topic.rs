@@ -40,18 +40,20 @@ pub fn cluster_topic_config(topic: &str) -> Option<&'static str> {
     derive = "PartialEq",
     shortname = "vt",
     category = "vltava",
-    doc = "A topic of a Cluster. The operator creates it, grows it, keeps its configuration as written, and leaves it alone when this object is deleted, unless `deletionPolicy` says otherwise.",
+    doc = "A topic of a Cluster. The operator creates it, adds partitions and reconciles its \
+     configuration. Deleting this object retains the topic, unless `deletionPolicy` specifies \
+     otherwise.",
     printcolumn(
         name = "Ready",
         type_ = "string",
         json_path = ".status.conditions[?(@.type==\"Ready\")].status",
-        description = "Whether the topic is as the spec asks."
+        description = "Whether the topic matches the spec."
     ),
     printcolumn(
         name = "Status",
         type_ = "string",
         json_path = ".status.conditions[?(@.type==\"Ready\")].reason",
-        description = "Why, in a word."
+        description = "Reason of the Ready condition."
     ),
     printcolumn(
         name = "Cluster",
@@ -75,13 +77,13 @@ pub fn cluster_topic_config(topic: &str) -> Option<&'static str> {
         name = "Age",
         type_ = "date",
         json_path = ".metadata.creationTimestamp",
-        description = "Since the object was created."
+        description = "Time since the object was created."
     ),
     printcolumn(
         name = "Message",
         type_ = "string",
         json_path = ".status.conditions[?(@.type==\"Ready\")].message",
-        description = "Why, for people."
+        description = "Message of the Ready condition."
     )
 )]
 #[kube(validation = fixed_ref("topicId", "clusterRef", "clusterRef cannot be changed once the topic exists: a topic cannot move between clusters; create another Topic instead"))]

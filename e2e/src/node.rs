@@ -105,7 +105,7 @@ impl Drop for ThirdZone {
         let closed = kubectl(["taint", "node", &self.node, "--overwrite", &taint], "")
             .and_then(|_| kubectl(["label", "node", &self.node, &format!("{}-", Self::LABEL)], ""));
         if let Err(error) = closed {
-            eprintln!("{} goes on as a zone: {error:#}", self.node);
+            eprintln!("{} remains a zone: {error:#}", self.node);
         }
     }
 }

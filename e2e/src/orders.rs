@@ -121,7 +121,7 @@ impl Databases {
         ensure!(versions == json!([1, 2]), "{versions}");
         let refused = consume()?;
         let refund: String = "refund".bytes().map(|byte| format!("{byte:02x}")).collect();
-        ensure!(refused.contains(&refund), "another order was refused: {refused}");
+        ensure!(refused.contains(&refund), "another order was rejected: {refused}");
         Ok(())
     }
 }

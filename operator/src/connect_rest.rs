@@ -255,7 +255,7 @@ impl ConnectRest {
             return Ok(None);
         }
         let read = check(answer).await?.json().await.map(Some);
-        read.map_err(|e| RestFailure::Later(format!("the answer does not read: {}", plain(&e))))
+        read.map_err(|e| RestFailure::Later(format!("cannot parse the response: {}", plain(&e))))
     }
 
     async fn order(&self, request: RequestBuilder) -> Result<(), RestFailure> {

@@ -94,12 +94,12 @@ impl Context {
     /// If nobody can say: then it may not act either.
     pub(crate) async fn may_act(&self, namespace: &str) -> Result<Result<(), String>, ApiFailure> {
         if !self.tenure.holds_now().await? {
-            return Ok(Err("another operator leads by now".to_owned()));
+            return Ok(Err("another operator is now the leader".to_owned()));
         }
         Ok(match self.installation.keeper(namespace, true).await? {
             Keeper::This => Ok(()),
             Keeper::Another(other) => {
-                Err(format!("the operator in namespace {other} looks after this namespace"))
+                Err(format!("the operator in namespace {other} manages this namespace"))
             }
         })
     }

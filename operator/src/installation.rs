@@ -112,7 +112,7 @@ impl Installation {
                 Err(e) => return Err(failed(e)),
             }
         }
-        Ok(Keeper::Another("somebody who is faster".to_owned()))
+        Ok(Keeper::Another("(unknown: the Lease changed concurrently)".to_owned()))
     }
 
     fn step(&self, seen: &mut Seen, lease: Option<&Lease>, now: Instant) -> Step {

@@ -272,9 +272,9 @@ async fn unless(
 }
 
 fn raft_voter(id: i32, directory_id: &str) -> Result<RaftVoter, KafkaFailure> {
-    let directory_id = directory_id.parse().map_err(|_| {
-        KafkaFailure::Later(format!("node {id} has not said which data folder it has"))
-    })?;
+    let directory_id = directory_id
+        .parse()
+        .map_err(|_| KafkaFailure::Later(format!("node {id} has not reported its directory id")))?;
     Ok(RaftVoter { id, directory_id })
 }
 
@@ -282,6 +282,6 @@ fn raft_voter(id: i32, directory_id: &str) -> Result<RaftVoter, KafkaFailure> {
 fn first(results: Vec<(String, Result<(), ApiError>)>) -> Result<(), KafkaFailure> {
     match results.into_iter().next() {
         Some((_, result)) => result.map_err(Into::into),
-        None => Err(KafkaFailure::Later("the broker's answer is empty".to_owned())),
+        None => Err(KafkaFailure::Later("the broker's response is empty".to_owned())),
     }
 }

@@ -83,7 +83,7 @@ impl Metrics {
         let expiry = Family::default();
         registry.register(
             "certificate_expiry_timestamp_seconds",
-            "When a cluster's certificates end",
+            "Expiry time of a cluster's certificates",
             expiry.clone(),
         );
         let objects = Family::default();

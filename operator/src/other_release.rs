@@ -28,7 +28,8 @@ pub(crate) async fn warn(client: Client, config: &OperatorConfig) -> Infallible 
             tracing::warn!(
                 namespace,
                 leader,
-                "an operator of another release leads, and this one does nothing: install each release into a namespace of its own"
+                "an operator of another release is the leader, so this one is idle: install each \
+                 release into a separate namespace"
             );
         }
         known = leader;

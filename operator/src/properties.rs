@@ -33,7 +33,7 @@ pub(crate) fn not_one_line(config: &BTreeMap<String, String>) -> Option<String> 
             || key.contains(char::is_whitespace)
         {
             return Some(format!(
-                "{key:?} is no configuration key: use letters, digits, '.', '_' and '-'"
+                "{key:?} is not a valid configuration key: use letters, digits, '.', '_' and '-'"
             ));
         }
         let broken = value.contains(['\n', '\r']);

@@ -50,7 +50,7 @@ pub enum RunError {
     )]
     Definitions(&'static str, #[source] Box<kube::Error>),
     /// The HTTP client could not be made.
-    #[error("failed to make the HTTP client")]
+    #[error("failed to create the HTTP client")]
     Http(#[from] reqwest::Error),
     /// The health port could not be opened.
     #[error(transparent)]

@@ -131,7 +131,7 @@ mod tests {
         assert!(!tenure.holds().await.unwrap(), "there is no lease");
         let _another_pass = tenure.looking.try_lock().unwrap();
         *tenure.seen.lock().unwrap() = Instant::now().checked_sub(FRESH);
-        assert!(!tenure.holds().await.unwrap(), "one that is too old counts for nobody");
+        assert!(!tenure.holds().await.unwrap(), "an expired lease has no holder");
     }
 
     #[tokio::test]

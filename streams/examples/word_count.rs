@@ -2,7 +2,7 @@
 //!
 //! `cargo run -p streams --example word_count -- 127.0.0.1:9092 ./state`; stop it with Ctrl-C, or kill it: the counts
 //! stay right. Behind the folder it takes `group.protocol=streams` and `processing.guarantee=exactly_once_v2` or `=at_least_once`.
-#![allow(clippy::print_stdout, reason = "an example speaks to the person who runs it")]
+#![allow(clippy::print_stdout, reason = "examples print their output")]
 
 use std::error::Error;
 use std::path::PathBuf;

@@ -20,10 +20,10 @@ pub const METADATA_DIR: &str = "__cluster_metadata";
 
 /// What to do with a node whose metadata cannot be used any more. An emptied folder or an older copy under the same directory id
 /// would pass for the replica that has promised what is lost.
-pub(crate) const JOIN_ANEW: &str = "let the node join anew: give it an empty data folder, or remove \
-    meta.properties and __cluster_metadata from this one (both, so that it gets a new directory id), and start it with \
-    --join-only; if it was a voter, remove that voter and add the new one. Put a backup back only if no other node has the \
-    metadata, and then the whole folder";
+pub(crate) const JOIN_ANEW: &str = "rejoin the node: give it an empty data directory, or remove meta.properties and \
+ __cluster_metadata from this one (both, so that it gets a new directory id), and start it with \
+ --join-only; if it was a voter, remove that voter and add the new one. Restore a backup only if \
+ no other node has the metadata, and then restore the whole directory";
 
 /// Who a data folder belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,12 +40,12 @@ pub struct Identity {
 #[derive(Debug, Error)]
 pub enum IdentityError {
     /// The disk refused.
-    #[error("data folder: {0}")]
+    #[error("data directory: {0}")]
     Disk(#[from] DiskError),
     /// The folder belongs to another cluster.
     #[error(
-        "{} belongs to cluster {found}, but this node was told to join cluster {wanted}; \
-         give it another data folder or the right cluster id",
+        "{} belongs to cluster {found}, but this node is configured for cluster {wanted}; use \
+         another data directory or correct the cluster id",
         dir.display()
     )]
     OtherCluster {
@@ -58,7 +58,7 @@ pub enum IdentityError {
     },
     /// The folder belongs to another node.
     #[error(
-        "{} belongs to node {found}, but this is node {wanted}; give each node a data folder of its own",
+        "{} belongs to node {found}, but this is node {wanted}; give each node a separate data directory",
         dir.display()
     )]
     OtherNode {
@@ -70,7 +70,7 @@ pub enum IdentityError {
         wanted: i32,
     },
     /// There is data, but nothing that says whose.
-    #[error("{} has a metadata log but no {FILE_NAME}: put that file back, or {JOIN_ANEW}", .0.display())]
+    #[error("{} has a metadata log but no {FILE_NAME}: restore that file, or {JOIN_ANEW}", .0.display())]
     Missing(PathBuf),
     /// The folder is known to the cluster, but what its node has promised is gone.
     #[error("{} has its {FILE_NAME}, but not its metadata log and vote ({METADATA_DIR}): {JOIN_ANEW}", .0.display())]
@@ -166,7 +166,7 @@ fn sync_names_of(disk: &dyn Disk, dir: &Path) {
     for above in dir.ancestors().skip(1) {
         let above = if above.as_os_str().is_empty() { Path::new(".") } else { above };
         if let Err(error) = disk.sync_dir(above) {
-            tracing::debug!(%error, "a folder above the data folder was not synced");
+            tracing::debug!(%error, "failed to sync a parent of the data directory");
         }
     }
 }
@@ -184,7 +184,8 @@ fn parse(path: &Path, text: &str) -> Result<Identity, IdentityError> {
     let version = get("version")?;
     if ![version::FIRST, version::WITH_FEATURES].iter().any(|known| known.to_string() == version) {
         return Err(malformed(format!(
-            "version {version} is not known (1 and 2 are): a newer release has used this folder; start that one"
+            "unsupported version {version} (expected 1 or 2): a newer release has used this \
+             directory; start that release"
         )));
     }
     let node_id = get("node.id")?;

@@ -80,7 +80,8 @@ pub enum TakeError {
     /// This replica was away for so long that records may have been deleted without a trace: all are to be dropped
     /// ([`Replica::out_of_range`]).
     #[error(
-        "this replica was away for longer than delete.retention.ms: it is filled anew, so that no deleted record comes back"
+        "this replica was offline for longer than delete.retention.ms: it is rebuilt from the \
+         leader so that deleted records do not reappear"
     )]
     MissedDeletions {
         /// Where the leader's log starts.
@@ -125,7 +126,7 @@ impl std::fmt::Display for Truncation {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self.cut {
             Cut::From(offset) => write!(f, "truncated to offset {offset}"),
-            Cut::Anew(offset) => write!(f, "begun anew at offset {offset}"),
+            Cut::Anew(offset) => write!(f, "reset to offset {offset}"),
         }
     }
 }

@@ -72,7 +72,7 @@ pub enum ServeError {
     #[error("there are fewer in-sync replicas than min.insync.replicas")]
     NotEnoughReplicas,
     /// A new leader does not know yet how far records are committed (KIP-207).
-    #[error("the new leader does not know yet what is committed")]
+    #[error("the new leader does not know the high watermark yet")]
     OffsetNotAvailable,
     /// The sender is not a replica of the partition, as far as is known here.
     #[error("the node is not a replica of the partition")]

@@ -341,7 +341,7 @@ fn who_slept_through_the_leadership_of_another_knows_nothing_of_its_followers() 
 fn the_low_watermark_is_where_the_last_log_that_counts_starts() {
     let mut f = leader(rules(), &[1, 2, 3]);
     let _ = f.append(5);
-    assert_eq!(f.replica.low_watermark(|_| true), Some(-1), "nobody has said anything");
+    assert_eq!(f.replica.low_watermark(|_| true), Some(-1), "no follower has reported yet");
     assert_eq!(f.replica.low_watermark(|_| false), Some(0));
     f.replica.log_mut().advance_start(3);
     let registered = Some(Registration { epoch: 7, in_service: true });

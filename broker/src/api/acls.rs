@@ -27,7 +27,7 @@ pub(super) fn refused(error: AclError) -> Refusal {
 
 /// A part of an ACL by its number.
 pub(super) fn part<T>(what: &str, code: i8, of: fn(i8) -> Option<T>) -> Result<T, Refusal> {
-    of(code).ok_or_else(|| invalid(format!("{code} is not the number of an ACL's {what}")))
+    of(code).ok_or_else(|| invalid(format!("{code} is not a valid ACL {what}")))
 }
 
 pub(super) fn parse_filter(wire: &DeleteAclsFilter) -> Result<AclFilter, Refusal> {

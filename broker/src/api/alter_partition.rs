@@ -29,7 +29,7 @@ pub(crate) async fn handle(
     match controller.submit_for_others(command).await {
         Ok(Ok(answers)) => answer(&request, answers),
         Ok(Err(stale)) => {
-            tracing::warn!("refused an ISR: {stale}");
+            tracing::warn!("rejected an ISR change: {stale}");
             failed(ErrorCode::STALE_BROKER_EPOCH.0)
         }
         Err(error) => failed(refusal(&error).0),
@@ -82,7 +82,7 @@ fn data(partition_index: i32, answer: Result<PartitionImage, IsrError>) -> Parti
             ..Default::default()
         },
         Err(error) => {
-            tracing::debug!(partition = partition_index, "refused an ISR: {error}");
+            tracing::debug!(partition = partition_index, "rejected an ISR change: {error}");
             PartitionData { partition_index, error_code: error.code().0, ..Default::default() }
         }
     }

@@ -37,7 +37,7 @@ pub(crate) fn handle(
     tracing::debug!(
         peer = %ctx.identity.peer, client_id = ctx.client_id.as_deref().unwrap_or_default(),
         software = %request.client_software_name, version = %request.client_software_version,
-        "a client asks for the versions"
+        "received an ApiVersions request"
     );
     let features = image.features().iter().map(|(name, level)| FinalizedFeatureKey {
         name: Str::copy(name),

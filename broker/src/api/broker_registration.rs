@@ -23,7 +23,7 @@ pub(crate) async fn handle(
     if request.cluster_id != cluster.id {
         tracing::warn!(
             node = request.broker_id, cluster = %request.cluster_id,
-            "refused a broker of another cluster"
+            "rejected a broker of another cluster"
         );
         return failed(ErrorCode::INCONSISTENT_CLUSTER_ID.0);
     }
@@ -47,7 +47,7 @@ pub(crate) async fn handle(
     match cluster.controller.submit_for_others(command).await {
         Ok(Ok(broker_epoch)) => BrokerRegistrationResponse { broker_epoch, ..Default::default() },
         Ok(Err(error)) => {
-            tracing::warn!(node = request.broker_id, "refused a registration: {error}");
+            tracing::warn!(node = request.broker_id, "rejected a registration: {error}");
             failed(error.code().0)
         }
         Err(error) => failed(refusal(&error).0),

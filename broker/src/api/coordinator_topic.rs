@@ -78,7 +78,7 @@ pub(super) async fn create(
         let mut why = message.map_or_else(String::new, |m| m.to_string());
         if code == ErrorCode::INVALID_REPLICATION_FACTOR {
             let key = of.replication_factor;
-            why.push_str(&format!(" Start the missing brokers, or set {key} to fewer."));
+            why.push_str(&format!(" Start the missing brokers, or lower {key}."));
         }
         return Err(failed(why));
     }

@@ -45,7 +45,7 @@ pub(crate) async fn handle(
 fn parse(wire: &AclCreation) -> Result<Acl, Refusal> {
     // The error would repeat the client's text, which may be too long for a message.
     let principal = wire.principal.parse::<Principal>();
-    let why = "a principal is a type and a name with a colon between them, such as User:alice";
+    let why = "a principal must have the form type:name, such as User:alice";
     Ok(Acl {
         resource_type: part("resource type", wire.resource_type, ResourceType::of)?,
         resource_name: wire.resource_name.to_string(),

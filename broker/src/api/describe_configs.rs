@@ -94,7 +94,8 @@ fn describe(
             })
             .collect()),
         ConfigResource::Broker(Some(id)) => {
-            let message = format!("ask broker {id} itself: this is broker {}", cluster.node_id);
+            let message =
+                format!("send the request to broker {id}: this is broker {}", cluster.node_id);
             Err((ErrorCode::INVALID_REQUEST, message))
         }
         ConfigResource::Broker(None) => Ok(broker_configs()
@@ -107,7 +108,7 @@ fn describe(
             })
             .collect()),
         ConfigResource::Group(id) if id.is_empty() => {
-            Err((ErrorCode::INVALID_REQUEST, "a group is named by its id".to_owned()))
+            Err((ErrorCode::INVALID_REQUEST, "the resource name must be a group id".to_owned()))
         }
         ConfigResource::Group(id) => Ok(group_configs()
             .filter(wanted)

@@ -80,7 +80,7 @@ fn change(asked: &AlterConfigsResource) -> Asked {
                 2 => ConfigOp::Append(value()?),
                 3 => ConfigOp::Subtract(value()?),
                 other => {
-                    let message = format!("config operation {other} is none of 0 to 3");
+                    let message = format!("invalid config operation {other}; expected 0 to 3");
                     return Err((ErrorCode::INVALID_REQUEST, message));
                 }
             };

@@ -117,7 +117,7 @@ async fn create_missing(
                 tracing::warn!(?names, "topics were created, but are not known here yet");
             }
         }
-        Err(error) => tracing::warn!(?names, "cannot create topics by use: {error}"),
+        Err(error) => tracing::warn!(?names, "cannot auto-create topics: {error}"),
     }
 }
 

@@ -115,7 +115,7 @@ pub(crate) async fn delete_topics(
 }
 
 fn message() -> Option<Str> {
-    Some("The quota controller_mutation_rate is used up: try again after the throttle time.".into())
+    Some("The controller_mutation_rate quota is exceeded: retry after the throttle time.".into())
 }
 
 /// The quota of one request's client.

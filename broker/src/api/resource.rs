@@ -17,7 +17,7 @@ pub(super) enum ResourceError {
     #[error("config resources of type {0} are not served")]
     Type(i8),
     /// A broker is named by its id, all brokers by an empty name.
-    #[error("a broker is named by its node id, not by '{0}'")]
+    #[error("invalid broker resource name '{0}'; expected a node id")]
     BrokerName(String),
 }
 

@@ -62,7 +62,7 @@ pub(crate) fn check_names(topology: &Topology) -> Result<(), String> {
     for name in topic_names(topology) {
         check_topic_name(name).map_err(|why| format!("A topic of the topology: {why}"))?;
         if is_internal(name) {
-            return Err(format!("A topology can't use the brokers' own topic {name}."));
+            return Err(format!("A topology can't use the internal broker topic {name}."));
         }
     }
     Ok(())

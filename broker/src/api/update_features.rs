@@ -59,7 +59,7 @@ async fn update(
     let kinds: Vec<i8> = request.feature_updates.iter().map(|of| kind(of, version)).collect();
     if let Some(odd) = kinds.iter().find(|kind| !(UPGRADE..=UNSAFE_DOWNGRADE).contains(kind)) {
         return Err(not_now(format!(
-            "upgrade type {odd} is none of 1 (upgrade), 2 (safe downgrade) and 3 (unsafe downgrade)"
+            "invalid upgrade type {odd}; expected 1 (upgrade), 2 (safe downgrade) or 3 (unsafe downgrade)"
         )));
     }
     let updates = request.feature_updates.iter().zip(&kinds).map(|(update, kind)| FeatureUpdate {

@@ -86,7 +86,7 @@ impl Search {
                     Ok(voters) => self.introduce(voters),
                     Err(why) if rounds.is_multiple_of(ROUNDS_A_WARNING) => {
                         tracing::warn!(
-                            "no leader of the metadata is known, and {host}:{port} names none: {why}"
+                            "the metadata leader is unknown, and {host}:{port} did not report one: {why}"
                         );
                     }
                     Err(_) => {}
@@ -114,7 +114,8 @@ pub(crate) async fn has_leader(servers: &[(String, u16)], settings: PeerSettings
         let quorum = answer.as_ref().ok().and_then(partition);
         if let Some(leader) = quorum.map(|quorum| quorum.leader_id).filter(|id| *id >= 0) {
             tracing::warn!(
-                "{host}:{port} says that node {leader} leads the metadata: this node joins it, and begins no cluster"
+                "{host}:{port} reports node {leader} as the metadata leader: joining that \
+                 cluster instead of bootstrapping a new one"
             );
             return true;
         }

@@ -39,7 +39,7 @@ async fn forever(cluster: &Cluster) {
             cluster.controller.submit_for_others(FenceSilentBrokers { now_ms }).await
             && !fenced.is_empty()
         {
-            tracing::warn!(brokers = ?fenced, "fenced brokers that were not heard of");
+            tracing::warn!(brokers = ?fenced, "fenced brokers whose sessions expired");
         }
         if balanced.elapsed() >= interval {
             balanced = Instant::now();

@@ -73,7 +73,7 @@ async fn ask(
         Ok(refused) if refused.error_code == ErrorCode::CLUSTER_AUTHORIZATION_FAILED.0 => {
             tracing::warn!(
                 node,
-                "the active controller takes no request from this node: add this node's principal to super.users"
+                "the active controller rejects requests from this node: add this node's principal to super.users"
             );
             Asked::Refused
         }

@@ -35,7 +35,7 @@ impl IsrChanges for IsrToController {
             };
             if let Some(refused) = answer.as_ref().filter(|answer| answer.error_code != 0) {
                 let why = ErrorCode(refused.error_code).message();
-                tracing::warn!("the controller takes no in-sync replicas from here: {why}");
+                tracing::warn!("the controller rejected this broker's ISR changes: {why}");
             }
             alter_partition::outcomes(&proposals, answer.as_ref())
         })

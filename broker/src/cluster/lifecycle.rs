@@ -167,7 +167,7 @@ impl Lifecycle {
                 }
                 Ok(answer) => {
                     let why = ErrorCode(answer.error_code).message();
-                    tracing::warn!("the controller does not register this broker: {why}");
+                    tracing::warn!("the controller rejected this broker's registration: {why}");
                 }
                 Err(error) => tracing::warn!("this broker is not registered yet: {error}"),
             }
@@ -245,7 +245,10 @@ impl Lifecycle {
                 }
                 Ok(answer) if is_unknown(answer.error_code) => return,
                 Ok(answer) => {
-                    tracing::warn!("heartbeat refused: {}", ErrorCode(answer.error_code).message());
+                    tracing::warn!(
+                        "heartbeat rejected: {}",
+                        ErrorCode(answer.error_code).message()
+                    );
                 }
                 Err(error) => tracing::warn!("heartbeat failed: {error}"),
             }

@@ -90,7 +90,7 @@ async fn exchange(
             if code == ErrorCode::INCONSISTENT_CLUSTER_ID {
                 peers.not_found_at(to, channel, &place);
             }
-            tracing::warn!(node = to, error = code.message(), "a quorum message was refused");
+            tracing::warn!(node = to, error = code.message(), "a quorum message was rejected");
             Err(NoAnswer::Silence)
         }
         Err(error) => {

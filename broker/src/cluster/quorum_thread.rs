@@ -241,7 +241,7 @@ impl Running {
             match self.parts.node.handle_all(now_ms, inputs, &mut SystemEntropy) {
                 Ok(outputs) => outputs.into_iter().for_each(|output| self.perform(output)),
                 Err(error) => {
-                    tracing::error!("the metadata quorum cannot go on: {error}");
+                    tracing::error!("the metadata quorum failed: {error}");
                     self.leader.send_replace(QuorumLeader::default());
                     self.parts.failed.send_replace(Some(error.to_string()));
                     return;
@@ -297,7 +297,7 @@ impl Running {
             }
             Output::Done(done) => done.call(),
             Output::LeaderChanged { leader, epoch } => {
-                tracing::info!(?leader, epoch, "the metadata quorum has another leader");
+                tracing::info!(?leader, epoch, "the metadata quorum leader changed");
                 self.leader.send_replace(QuorumLeader { node_id: leader, epoch });
             }
         }

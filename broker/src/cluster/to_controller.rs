@@ -100,7 +100,7 @@ async fn attempt<R: ControllerRequest>(
         Some(node) if node == cluster.node_id => {
             let answer = cluster.answer_here(R::VERSION, request);
             let answer = tokio::time::timeout(left, answer).await;
-            answer.map_err(|_| "no answer in time".to_owned())?.map_err(|e| e.to_string())
+            answer.map_err(|_| "the request timed out".to_owned())?.map_err(|e| e.to_string())
         }
         Some(node) => {
             let answer =

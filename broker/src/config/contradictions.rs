@@ -11,7 +11,7 @@ pub(super) const OVERRIDES: &str = "max.connections.per.ip.overrides";
 pub(super) fn locks_everybody_out(configs: &BTreeMap<String, String>) -> Option<&'static str> {
     let text = |key: &str| configs.get(key).map_or("", |value| value.trim());
     (text(PER_IP).parse() == Ok(0) && text(OVERRIDES).is_empty()).then_some(
-        "`max.connections.per.ip=0` lets nobody connect: set `max.connections.per.ip.overrides`, too",
+        "`max.connections.per.ip=0` blocks all connections: also set `max.connections.per.ip.overrides`",
     )
 }
 
@@ -27,12 +27,12 @@ pub(super) fn of_properties(configs: &Configs) -> Vec<String> {
         same(
             "replica.fetch.wait.max.ms",
             "replica.lag.time.max.ms",
-            "followers of quiet partitions leave the in-sync replicas again and again",
+            "followers of idle partitions repeatedly drop out of the ISR",
         ),
         same(
             "log.cleaner.min.compaction.lag.ms",
             "log.cleaner.max.compaction.lag.ms",
-            "records are compacted later than the second one asks for",
+            "records are compacted later than the maximum lag requires",
         ),
         above(
             (heartbeat, long(heartbeat)),

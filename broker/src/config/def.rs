@@ -151,7 +151,7 @@ impl Valid {
             Valid::ListOf(names) => {
                 match list_items(value).find(|item| !names.contains(item)) {
                     Some(item) => {
-                        Err(format!("`{item}` is none of the allowed items: {}", names.join(", ")))
+                        Err(format!("`{item}` is not one of the allowed items: {}", names.join(", ")))
                     }
                     None => Ok(()),
                 }

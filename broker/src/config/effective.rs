@@ -268,7 +268,7 @@ impl Layer {
 /// Values were checked when they were set, so this does not fail but for a key of another type.
 fn integer(key: &str, value: &str) -> i64 {
     value.trim().parse().unwrap_or_else(|_| {
-        debug_assert!(false, "{key}={value} is no integer");
+        debug_assert!(false, "{key}={value} is not an integer");
         0
     })
 }

@@ -63,7 +63,8 @@ fn why_ignored(
         && !OF_LISTENERS
             .iter()
             .any(|start| config == *start || (start.ends_with('.') && config.starts_with(start)));
-    reason.or(is_general.then_some("It holds for all listeners: set it without a listener's name."))
+    reason
+        .or(is_general.then_some("It applies to all listeners: set it without a listener prefix."))
 }
 
 fn fault(key: &str, value: &str, properties: &BTreeMap<String, String>) -> Option<String> {

@@ -171,7 +171,7 @@ pub(super) fn check_served(def: &ConfigDef, value: &str) -> Result<(), String> {
         "log.retention.hours" | "log.retention.minutes" | "log.retention.ms"
             if value.trim().parse() == Ok(0) =>
         {
-            Err("must not be 0: use -1 to keep records for ever".to_owned())
+            Err("must not be 0: use -1 to keep records indefinitely".to_owned())
         }
         // A broker that ignored it would serve everybody.
         "authorizer.class.name" if !["", STANDARD_AUTHORIZER].contains(&value.trim()) => {

@@ -27,11 +27,12 @@ pub(super) const GROUPS: &[Group] = &[
         keys: &["early.start.listeners"],
     },
     Group {
-        reason: "The metadata is in the data folder, --data-dir, which is the first log directory.",
+        reason: "The metadata is in the data directory, --data-dir, which is the first log directory.",
         keys: &["metadata.log.dir"],
     },
     Group {
-        reason: "A broker that cannot reach the controller is fenced when its session ends, and others lead, whatever its directories do.",
+        reason: "A broker that cannot reach the controller is fenced when its session expires and loses \
+         its leaderships, regardless of the state of its log directories.",
         keys: &["log.dir.failure.timeout.ms"],
     },
     Group {
@@ -47,11 +48,11 @@ pub(super) const GROUPS: &[Group] = &[
         keys: &[".class.name", "client.quota.callback.class", "config.providers", "kafka.metrics.reporters", "metric.reporters"],
     },
     Group {
-        reason: "Files are deleted at once; whoever is reading them can go on.",
+        reason: "Files are deleted immediately; reads in progress are unaffected.",
         keys: &["file.delete.delay.ms", "log.segment.delete.delay.ms"],
     },
     Group {
-        reason: "Files grow with what is written to them.",
+        reason: "Files are not preallocated.",
         keys: &["log.preallocate", "preallocate"],
     },
     Group {
@@ -63,11 +64,12 @@ pub(super) const GROUPS: &[Group] = &[
         keys: &["queued."],
     },
     Group {
-        reason: "The metadata log has one file, which is written anew with a snapshot when it has grown large. Nothing is written while nothing changes.",
+        reason: "The metadata log is a single file that is rewritten with a snapshot when it grows \
+         large. Nothing is written while the cluster is idle.",
         keys: &["controller.quorum.append.linger.ms", "metadata.log.", "metadata.max."],
     },
     Group {
-        reason: "A broker tries to reach the controller for as long as it runs, and gives its leaderships away before it stops.",
+        reason: "A broker retries the controller indefinitely, and always transfers its leaderships before it stops.",
         keys: &["controlled.shutdown.enable", "controller.socket.timeout.ms", "initial.broker.registration.timeout.ms"],
     },
     Group {

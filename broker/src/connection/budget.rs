@@ -150,7 +150,7 @@ mod tests {
         assert!(covers(&mut a, 1_000) && b.is_needed());
         assert!(!covers(&mut b, 1_000) && !covers(&mut c, 10));
         for sender in [Sender::Node, Sender::NotLoggedIn] {
-            assert!(covers(&mut budget.share(sender, 1_000), 1_000), "pools of their own");
+            assert!(covers(&mut budget.share(sender, 1_000), 1_000), "the pools are separate");
         }
         assert_eq!(metrics.receiving_bytes.get(), 1_050);
         drop(a);

@@ -27,7 +27,7 @@ pub(crate) async fn handle(
         Ok(response_data) => EnvelopeResponse { response_data: Some(response_data), error_code: 0 },
         Err(CloseReason::AclsNotKnown) => failed(ErrorCode::NOT_CONTROLLER),
         Err(reason) => {
-            tracing::warn!(peer = %ctx.identity.peer, "a forwarded request is refused: {reason}");
+            tracing::warn!(peer = %ctx.identity.peer, "rejected a forwarded request: {reason}");
             failed(ErrorCode::INVALID_REQUEST)
         }
     }

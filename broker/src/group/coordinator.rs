@@ -421,7 +421,8 @@ impl Inner {
         let replay = self.read(slot).await?;
         tracing::warn!(
             partition = slot.led.partition,
-            "too few replicas are in sync to commit what the leader before has written; until then offsets are read and nothing is changed"
+            "too few replicas are in sync to commit the previous leader's records; offsets are \
+             read-only until then"
         );
         // Nothing of it changes before all is committed, so no deadline counts.
         let (coordinator, _) = self.coordinator(replay);
@@ -501,7 +502,7 @@ impl Inner {
         let batch = batch.build().map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)?;
         let appended = self.log.append(slot.led, batch, verification, now_ms).map_err(|error| {
             let partition = slot.led.partition;
-            tracing::debug!(partition, error = error.name(), "records of groups are not written");
+            tracing::debug!(partition, error = error.name(), "failed to write group records");
             refusal(error)
         })?;
         let end_offset = appended.base_offset + write.records.len() as i64;

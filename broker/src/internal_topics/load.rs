@@ -120,7 +120,7 @@ fn read_blocking<R: Replayed>(
                 batch.verify_crc()?;
             }
             for error in errors.iter().take(NAMED_SKIPPED.saturating_sub(skipped)) {
-                tracing::warn!(partition = led.partition, %error, "skipping what no coordinator has written");
+                tracing::warn!(partition = led.partition, %error, "skipping data that was not written by a coordinator");
             }
             skipped += errors.len();
         }

@@ -95,7 +95,8 @@ impl<S: Service + Gate> Port<S> {
         });
         if let Err(refusal) = &admitted {
             if *refusal == (Admission::Refused { is_to_be_reported: true }) {
-                tracing::warn!(%ip, "refused a connection: there are as many as max.connections, max.connections.per.ip or max.connection.creation.rate allow");
+                tracing::warn!(%ip, "rejected a connection: max.connections, max.connections.per.ip or \
+                 max.connection.creation.rate is reached");
             }
             service.refused();
         }

@@ -54,7 +54,8 @@ impl Addresses {
                     self.retry_at = Some(Instant::now() + RETRY_AFTER);
                     tracing::warn!(
                         host,
-                        "max.connections.per.ip.overrides names a host that is not found: it has the limit of all for now"
+                        "cannot resolve a host in max.connections.per.ip.overrides: the default \
+                         limit applies to it for now"
                     );
                 }
             }

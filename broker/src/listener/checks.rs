@@ -58,7 +58,8 @@ fn check_roles(layout: &Layout, roles: Roles) -> Result<(), String> {
         }
         if !roles.broker && !layout.is_of_controllers(name) && name != primary {
             return Err(format!(
-                "listeners has {name}, but a node that is a controller alone has only the listeners in controller.listener.names"
+                "listeners has {name}, but a controller-only node may have only the listeners in \
+                 controller.listener.names"
             ));
         }
     }

@@ -255,9 +255,13 @@ mod tests {
         let mut admit = || connections.admit(client(A), &limits, 10_000_000);
         for half_seconds in [0, 0, 1, 2, 3] {
             let wait_us = half_seconds * 500_000;
-            assert_eq!(admit(), Admission::Served { wait_us }, "two at once, then two a second");
+            assert_eq!(
+                admit(),
+                Admission::Served { wait_us },
+                "a burst of two, then two per second"
+            );
         }
         let more = std::iter::repeat_with(admit).take_while(|admission| !is_refused(admission));
-        assert_eq!(more.count(), 17, "nobody waits for more than ten seconds");
+        assert_eq!(more.count(), 17, "no connection waits for more than ten seconds");
     }
 }

@@ -81,7 +81,8 @@ fn warn_of_unused(properties: &Properties) {
     for key in ["listeners", "advertised.listeners"] {
         if properties.contains_key(key) {
             tracing::warn!(
-                "{key} is not used, because all listeners are plain: the broker has the one of --listen. Set {PLAINTEXT_LISTENERS}=true to use it"
+                "{key} is not used, because all listeners are plaintext: the broker listens on \
+                 --listen. Set {PLAINTEXT_LISTENERS}=true to use it"
             );
         }
     }

@@ -100,7 +100,8 @@ fn handshake(turn: &Turn, session: &mut Session, frame: &Bytes) -> Result<Reply,
         return turn.refuse(session, head.answer(ApiKey::SaslHandshake, &response));
     };
     let random = generate::<[u8; 16]>(&SystemRandom::new());
-    let random = random.map_err(|_| CloseReason::Login("the system gives no random bytes"))?;
+    let random =
+        random.map_err(|_| CloseReason::Login("the system's random number generator failed"))?;
     let nonce = format!("{:032x}", u128::from_be_bytes(random.expose()));
     let framing = if head.version == 0 { Framing::Raw } else { Framing::Requests };
     if let Err(refusal) = turn.login.lock().begin(mechanism, framing, nonce) {

@@ -44,7 +44,7 @@ fn add_sections(properties: &mut Properties, text: &str) -> Result<(), String> {
         if entries.iter().flat_map(|entry| entry.options.values()).any(|value| value.contains("${"))
         {
             return Err(format!(
-                "the section {name} refers to a property of Java: write the value itself"
+                "the section {name} refers to a Java system property: use a literal value"
             ));
         }
         // A listener's section hides all of the general one, so each mechanism gets an entry.

@@ -21,14 +21,17 @@ impl Place {
     pub(super) fn of(url: &str, options: &Properties) -> Result<Self, String> {
         let url = Url::parse(url).map_err(|error| error.to_string())?;
         match url.scheme() {
-            "file" => url.to_file_path().map(Self::File).map_err(|()| "it is no path".to_owned()),
+            "file" => url
+                .to_file_path()
+                .map(Self::File)
+                .map_err(|()| "it is not a valid file path".to_owned()),
             "http" | "https" => {
                 let client = transport::http::client(options).map_err(|error| error.to_string())?;
                 // A redirection could lead from https to http.
                 let client = client.timeout(TIMEOUT).redirect(reqwest::redirect::Policy::none());
                 Ok(Self::Web(client.build().map_err(causes)?, url))
             }
-            _ => Err("it begins with none of https:, http: and file:".to_owned()),
+            _ => Err("it must start with https:, http: or file:".to_owned()),
         }
     }
 
@@ -51,13 +54,13 @@ pub(super) fn read(path: &Path) -> Result<KeySet, String> {
 async fn download(client: &reqwest::Client, url: &Url) -> Result<KeySet, String> {
     let mut response = client.get(url.clone()).send().await.map_err(causes)?;
     if !response.status().is_success() {
-        return Err(format!("the answer is {}", response.status()));
+        return Err(format!("the response status is {}", response.status()));
     }
     let mut json = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(causes)? {
         json.extend_from_slice(&chunk);
         if json.len() > MAX_BYTES {
-            return Err(format!("the answer has more than {MAX_BYTES} bytes"));
+            return Err(format!("the response has more than {MAX_BYTES} bytes"));
         }
     }
     KeySet::parse(&json).map_err(|error| error.to_string())

@@ -49,7 +49,7 @@ impl Validator {
             return Err(format!("OAUTHBEARER needs {URL}, to check the signatures of tokens"));
         }
         tracing::warn!(
-            "OAUTHBEARER takes tokens without a signature: anybody can log in as any user"
+            "OAUTHBEARER accepts unsigned tokens: any client can authenticate as any user"
         );
         unsecured(&options).map(Self::Unsecured)
     }
@@ -75,7 +75,7 @@ fn unsecured(options: &Properties) -> Result<Unsecured, String> {
     };
     let skew: u32 = option("AllowableClockSkewMs", "0")
         .parse()
-        .map_err(|_| "unsecuredValidatorAllowableClockSkewMs is not a number from 0 on")?;
+        .map_err(|_| "unsecuredValidatorAllowableClockSkewMs must be a non-negative number")?;
     Ok(Unsecured {
         subject_claim: option("PrincipalClaimName", "sub"),
         scope_claim: option("ScopeClaimName", "scope"),

@@ -162,7 +162,7 @@ impl<'a> Settings<'a> {
     pub(super) fn secret(&self, key: &str) -> Result<Option<&'a str>, String> {
         match (self.text(key), self.text("config.providers")) {
             (Some(value), Some(_)) if value.contains("${") => Err(format!(
-                "{key} refers to a config provider, and none is loaded: write the value itself"
+                "{key} refers to a config provider, and none is loaded: use a literal value"
             )),
             (value, _) => Ok(value),
         }
@@ -173,7 +173,10 @@ impl<'a> Settings<'a> {
         let Some(class) = self.text(key) else { return Ok(None) };
         let name = class.strip_prefix("org.apache.kafka.").and_then(|rest| rest.rsplit('.').next());
         name.filter(|name| known.contains(name)).map(Some).ok_or_else(|| {
-            format!("{key} is {class}: Java classes are not loaded, and without this one the broker could admit clients that it would refuse")
+            format!(
+                "{key} is {class}: Java classes are not loaded, and ignoring this one could admit \
+             clients that it would reject"
+            )
         })
     }
 }

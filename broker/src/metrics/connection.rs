@@ -19,7 +19,7 @@ impl ConnectionMetrics {
         let metrics = Self::default();
         registry.register(
             "failed_handshakes",
-            "TLS handshakes in which one side refused the other",
+            "TLS handshakes that either side rejected",
             metrics.failed_handshakes.clone(),
         );
         registry.register(

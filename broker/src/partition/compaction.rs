@@ -27,7 +27,7 @@ enum CompactionError {
     Read(#[from] ReadError),
     #[error(transparent)]
     Replace(#[from] OpenError),
-    #[error("log.cleaner.dedupe.buffer.size has no room for the keys of one batch")]
+    #[error("log.cleaner.dedupe.buffer.size is too small for the keys of one batch")]
     NoRoom,
 }
 
@@ -92,7 +92,7 @@ impl Compactor {
             Err(CompactionError::NoRoom) if partition.inner.lock().replica.log().is_failed() => {}
             Err(error) => {
                 let retry_ms = error.retry_ms();
-                tracing::error!(%partition, %error, retry_ms, "compaction failed; it is tried again later");
+                tracing::error!(%partition, %error, retry_ms, "compaction failed; will retry");
                 self.failed.insert(partition.id(), monotonic_ms + retry_ms);
             }
         }

@@ -30,7 +30,7 @@ pub(crate) enum TruncateError {
     #[error("failed to lower the checkpoints of recovery point and log start")]
     Checkpoint(#[source] DiskError),
     /// The log could not be cut.
-    #[error("failed to cut the log")]
+    #[error("failed to truncate the log")]
     Cut(#[source] storage::log::OpenError),
 }
 
@@ -159,7 +159,7 @@ impl Partition {
             self.request_flush();
         }
         if cut && before != after {
-            tracing::info!(partition = %self, from = before, "the log was {truncation}, as its leader's is");
+            tracing::info!(partition = %self, from = before, "the log was {truncation} to match the leader");
         }
         Ok(())
     }

@@ -91,7 +91,7 @@ impl LogDirGate {
             (None, Writes::Failed) => tracing::error!(
                 "{error}: the replicas in this log directory are offline until the broker is restarted; the others stay"
             ),
-            _ => tracing::error!("no records are taken until there is room: {error}"),
+            _ => tracing::error!("rejecting writes until disk space is available: {error}"),
         }
     }
 
@@ -106,7 +106,7 @@ impl LogDirGate {
         let mut gate = self.gate.lock();
         if gate.probed(found_room, now_ms) {
             self.announce(gate.writes());
-            tracing::info!("there is room on the disk again; records are taken");
+            tracing::info!("disk space is available again; accepting writes");
         }
     }
 

@@ -369,7 +369,7 @@ impl Inner {
     pub(super) fn report(&mut self, partition: &Partition, error: &DiskError) {
         partition.home.read().gate.refused(error);
         if !std::mem::replace(&mut self.reported, true) {
-            tracing::error!(%partition, "records are refused: {error}");
+            tracing::error!(%partition, "rejected records: {error}");
         }
     }
 

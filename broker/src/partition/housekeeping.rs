@@ -144,7 +144,7 @@ fn note_stop(directory: &Directory, clean_under: Option<i64>) -> Result<(), Disk
     let log_dir = &directory.log_dir;
     log_dir.checkpoint().and_then(|()| log_dir.checkpoint_high_watermarks())?;
     if directory.has_failed() {
-        tracing::warn!("{} has failed: this is not noted as a clean stop", directory.name);
+        tracing::warn!("{} has failed: not recording a clean shutdown", directory.name);
         return Ok(());
     }
     clean_under.map_or(Ok(()), |epoch| log_dir.mark_clean(epoch))

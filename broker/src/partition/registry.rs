@@ -338,7 +338,7 @@ impl Partitions {
                 if report.truncated_bytes > 0 {
                     tracing::warn!(
                         topic = %topic.name, partition = index,
-                        "cut {} bytes that had not been acknowledged as durable off the log's end: {}",
+                        "truncated {} bytes that had not been acknowledged as durable from the end of the log: {}",
                         report.truncated_bytes, report.reason.as_deref().unwrap_or_default(),
                     );
                 }
@@ -518,10 +518,10 @@ impl Partitions {
             let (directory, id) = (&self.directories.open()[at], topic_id.to_string());
             tracing::warn!(
                 topic = %topic.name, partition,
-                "another log directory has this replica: its folder in {} is renamed to `…-stray`", directory.name
+                "another log directory has this replica: renaming its directory in {} to `…-stray`", directory.name
             );
             if let Err(error) = directory.log_dir.put_aside(&topic.name, partition, Some(&id)) {
-                tracing::error!("a folder that does not count stays where it is: {error}");
+                tracing::error!("cannot rename a stray directory: {error}");
             }
         }
         Ok(())
@@ -537,7 +537,7 @@ impl Partitions {
                     }
                 }
             }
-            Err(error) => tracing::warn!("copies that nobody wants still take up room: {error}"),
+            Err(error) => tracing::warn!("cannot remove unused log copies: {error}"),
         }
     }
 
@@ -553,11 +553,11 @@ impl Partitions {
         };
         let (here, strays): (Vec<_>, Vec<_>) = log_dir.folders()?.into_iter().partition(is_here);
         for Folder { topic, partition, .. } in &strays {
-            tracing::warn!(%topic, partition, "nothing on this node claims this folder: it is renamed to `…-stray`");
+            tracing::warn!(%topic, partition, "no replica on this node owns this directory: renaming it to `…-stray`");
         }
         log_dir.forget_others(|topic, partition| image.claims(id, topic, partition, None))?;
         for error in log_dir.put_all_aside(&strays) {
-            tracing::error!("a folder that nothing claims stays where it is: {error}");
+            tracing::error!("cannot rename an unowned directory: {error}");
         }
         Ok(here)
     }

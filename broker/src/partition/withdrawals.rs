@@ -116,7 +116,7 @@ impl Partitions {
             entry.insert(0);
             tracing::error!(
                 topic = %topic.name, partition = index,
-                "the partition's folder is gone, with the records that were in it: it is filled from the other replicas"
+                "the partition's directory and its records are missing: restoring it from the other replicas"
             );
         }
     }

@@ -23,10 +23,10 @@ pub(crate) enum PeerError {
     #[error("the connection to the peer has ended")]
     Closed,
     /// No answer in time: the request may have been executed.
-    #[error("the peer has not answered in time")]
+    #[error("the request to the peer timed out")]
     TimedOut,
     /// The answer cannot be read.
-    #[error("the peer's answer is malformed")]
+    #[error("the peer's response is malformed")]
     Decode(#[from] DecodeError),
     /// The request cannot be written in this version.
     #[error("the request cannot be written")]

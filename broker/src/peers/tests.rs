@@ -165,7 +165,7 @@ async fn a_vote_is_asked_for_at_all_places() {
         peers.call_at(2, Channel::Votes, 4, &HeartbeatRequest::default(), SOON).await
     });
     let (mut stream, _) =
-        tokio::time::timeout(SOON, new.accept()).await.expect("nobody asks").unwrap();
+        tokio::time::timeout(SOON, new.accept()).await.expect("no connection arrived").unwrap();
     let id = read_request(&mut stream).await;
     answer(&mut stream, id, 0).await;
     assert_eq!(asked.await.unwrap().unwrap().1.1, new.local_addr().unwrap().port());
@@ -189,7 +189,7 @@ async fn a_peer_is_looked_for_where_it_says_it_is() {
         asked.call(2, Channel::Quorum, 4, &HeartbeatRequest::default(), SOON).await
     });
     let (mut stream, _) =
-        tokio::time::timeout(SOON, new.accept()).await.expect("nobody asks").unwrap();
+        tokio::time::timeout(SOON, new.accept()).await.expect("no connection arrived").unwrap();
     let id = read_request(&mut stream).await;
     answer(&mut stream, id, 0).await;
     asked.await.unwrap().unwrap();

@@ -20,7 +20,7 @@ pub(super) struct Answer {
 #[derive(Debug, Error)]
 pub(super) enum AnswerError {
     /// The leader has answered with an error.
-    #[error("its leader answers {}: {}", .0.name(), .0.message())]
+    #[error("the leader returned {}: {}", .0.name(), .0.message())]
     Leader(ErrorCode),
     /// The records could not be taken.
     #[error(transparent)]

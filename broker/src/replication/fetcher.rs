@@ -363,10 +363,10 @@ impl Fetcher {
         let lost = [ErrorCode::FETCH_SESSION_ID_NOT_FOUND, ErrorCode::INVALID_FETCH_SESSION_EPOCH];
         if lost.contains(&code) {
             // It has been started anew, or has heard of another registration of this broker.
-            tracing::debug!(leader = self.leader, %code, "a leader has forgotten what is fetched from it");
+            tracing::debug!(leader = self.leader, %code, "the leader lost the fetch session");
             return;
         }
-        tracing::warn!(leader = self.leader, %code, "a leader refuses to be fetched from");
+        tracing::warn!(leader = self.leader, %code, "the leader rejected a fetch");
         tokio::time::sleep(self.replication.settings.backoff).await;
     }
 
@@ -378,14 +378,14 @@ impl Fetcher {
         let backoff = Backoff::new(backoff, MAX_BACKOFF.max(backoff)).delay((*times).min(10));
         // A leader that does not know yet that it is one is the rule after every change; the rest is not.
         if *times == 0 && !error.is_passing() {
-            tracing::warn!(%partition, leader = self.leader, "cannot replicate; it is tried again: {error}");
+            tracing::warn!(%partition, leader = self.leader, "cannot replicate; will retry: {error}");
         }
         *times = if error.is_passing() { 0 } else { times.saturating_add(1) };
         *until = Instant::now() + backoff.min(error.max_backoff());
     }
 
     async fn unanswered(&mut self, error: &PeerError) {
-        tracing::debug!(leader = self.leader, "no answer to a fetch: {error}");
+        tracing::debug!(leader = self.leader, "fetch failed: {error}");
         self.abandon();
         // The connection has a backoff of its own; a leader that is back must not be waited for.
         tokio::time::sleep(self.replication.settings.backoff.min(MAX_PAUSE)).await;

@@ -73,7 +73,7 @@ impl IsrManager {
         let outcomes = self.changes.alter_partitions(due.clone()).await;
         for (of, outcome) in due.iter().zip(outcomes) {
             let (topic_id, partition) = (of.topic_id, of.partition);
-            tracing::info!(%topic_id, partition, ?outcome, "said that this replica has no log");
+            tracing::info!(%topic_id, partition, ?outcome, "reported that this replica has no log");
             self.partitions.withdrawn(of, &outcome);
         }
     }
@@ -106,7 +106,7 @@ impl IsrManager {
         for ((partition, of), outcome) in proposed.iter().zip(outcomes.into_iter().chain(missing)) {
             undecided |= !matches!(outcome, IsrOutcome::Decided { .. });
             let wanted: BTreeMap<_, _> = of.proposal.isr.iter().copied().collect();
-            tracing::info!(%partition, ?wanted, ?outcome, "proposed other in-sync replicas");
+            tracing::info!(%partition, ?wanted, ?outcome, "proposed an ISR change");
             partition.isr_answered(&of.proposal, outcome, now_ms);
         }
         (undecided, true)

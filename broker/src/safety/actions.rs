@@ -77,7 +77,7 @@ pub(super) async fn spread_out(safety: &Safety) -> Result<MovesAnswer, ActionErr
     if moving + planned == 0
         && let Some(id) = unanswered.into_iter().filter(|id| image.is_active(*id)).min()
     {
-        let why = format!("broker {id} did not answer how much room its disk has");
+        let why = format!("broker {id} did not answer the request for its free disk space");
         return Err(ActionError::Refused(why));
     }
     // Moves that are refused must not look like moves to come.
@@ -200,7 +200,7 @@ async fn begin(
     let command = AlterReassignments { partitions, allow_replication_factor_change };
     let answers = safety.cluster.controller.submit(command).await?;
     for error in answers.iter().filter_map(|answer| answer.as_ref().err()) {
-        tracing::warn!("a planned move was refused: {error}");
+        tracing::warn!("a planned move was rejected: {error}");
     }
     Ok((answers.iter().filter(|answer| answer.is_ok()).count(), plan.blocked))
 }
@@ -213,7 +213,7 @@ mod tests {
     fn a_resize_waits_for_moves_that_leave_it_no_room() {
         assert_eq!(awaited(0, false, MAX_MOVING), MAX_MOVING);
         assert_eq!(awaited(0, true, MAX_MOVING), 0, "something else is in its way");
-        assert_eq!(awaited(0, false, MAX_MOVING - 1), 0, "it has room and does not use it");
+        assert_eq!(awaited(0, false, MAX_MOVING - 1), 0, "it has unused capacity");
         assert_eq!(awaited(3, false, MAX_MOVING), 3);
     }
 }

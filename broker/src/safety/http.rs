@@ -87,7 +87,7 @@ impl Named {
             Ok(ids) if ids.len() <= MAX_BROKERS && ids.iter().all(|id| *id >= 0) => Ok(ids),
             _ => Err(Box::new(message(
                 StatusCode::BAD_REQUEST,
-                format!("brokers={}: write node ids, separated by commas", self.brokers),
+                format!("brokers={}: expected comma-separated node ids", self.brokers),
                 None,
             ))),
         }
@@ -181,7 +181,7 @@ async fn bandwidth_now(State(slot): Ready) -> Response {
 
 async fn limit_bandwidth(State(slot): Ready, Query(limit): Query<Limit>) -> Response {
     if limit.bytes_per_second.is_some_and(|rate| rate < 1) {
-        let text = "bytesPerSecond: write at least 1, or leave it out for no limit".to_owned();
+        let text = "bytesPerSecond must be at least 1; omit it for no limit".to_owned();
         return message(StatusCode::BAD_REQUEST, text, None);
     }
     match of(&slot) {
@@ -222,6 +222,10 @@ async fn stop_moves(State(slot): Ready, Query(query): Query<Named>) -> Response 
 async fn unregister(State(slot): Ready, Query(query): Query<Named>) -> Response {
     asked!(slot, query, |safety, ids| match ids.as_slice() {
         [id] => done(actions::unregister(&safety, *id).await),
-        _ => message(StatusCode::BAD_REQUEST, "write broker=N, one broker".to_owned(), None),
+        _ => message(
+            StatusCode::BAD_REQUEST,
+            "specify exactly one broker as broker=N".to_owned(),
+            None
+        ),
     })
 }

@@ -116,7 +116,7 @@ impl Login {
             (Phase::Exchange(..), _)
                 if self.renewed_ms.is_some_and(|at| monotonic_ms > at + MAX_RENEWAL_MS) =>
             {
-                Route::Close("the client has not finished its new login in time")
+                Route::Close("re-authentication timed out")
             }
             (Phase::Exchange(_, Framing::Raw), _) => Route::Message(Framing::Raw),
             (Phase::Exchange(..), Some(ApiKey::SaslAuthenticate)) => {

@@ -38,7 +38,7 @@ pub(super) fn further(configs: &Configs, data_dir: &Path) -> Vec<PathBuf> {
     all.retain(|path| !is_same(path, data_dir));
     if all.len() == count && count > 0 {
         let name = data_dir.display();
-        tracing::warn!("{key} is not used: it does not name the data folder, {name}");
+        tracing::warn!("{key} is not used: it does not include the data directory, {name}");
         all.clear();
     }
     all
@@ -110,7 +110,7 @@ impl Opener<'_> {
     ) -> Result<Directory, Unopened> {
         if is_known && !self.disk.exists(path).unwrap_or(false) {
             // Made anew it would be filled with replicas that are on a disk which is not mounted.
-            let why = "it is not there; where its disk is lost, make an empty directory";
+            let why = "it does not exist; if its disk is lost, create an empty directory";
             return Err(Unopened::Offline(why.to_owned()));
         }
         // Earlier releases did not follow the list: it may name somebody else's folder, which is left alone.
@@ -125,7 +125,7 @@ impl Opener<'_> {
         self.identity.check_further(&**self.disk, path).map_err(failed)?;
         let is_foreign = holds_other_files(&**self.disk, path);
         if !is_known && is_foreign.map_err(|error| Unopened::Offline(error.to_string()))? {
-            let why = "it has files but no meta.properties: name an empty directory";
+            let why = "it has files but no meta.properties: use an empty directory";
             return Err(Unopened::Offline(why.to_owned()));
         }
         let log_dir = take_folder(self.disk, path, self.stop).map_err(|error| match error {
@@ -201,7 +201,7 @@ mod tests {
         std::fs::create_dir(root.path().join("backup-2025")).unwrap();
         assert!(holds(root.path()));
         std::fs::write(root.path().join("meta.properties"), "").unwrap();
-        assert!(!holds(root.path()), "whose it is says that file");
+        assert!(!holds(root.path()), "that file identifies the owner");
     }
 
     #[test]

@@ -38,8 +38,8 @@ pub enum StartError {
     Roles(#[from] RolesError),
     /// A cluster of several nodes needs a name that all of them are given.
     #[error(
-        "a node that joins others must be told the cluster's id (--cluster-id), the same on every node; \
-         any name does, for example {0}"
+        "a node that joins a cluster needs the cluster id (--cluster-id), which must be the same \
+         on every node; any name works, for example {0}"
     )]
     ClusterId(String),
     /// The disk refused.
@@ -58,15 +58,16 @@ pub enum StartError {
 pub(super) enum FoundingError {
     /// A new cluster would not know the records that are there.
     #[error(
-        "{} has records of a cluster, but neither its metadata nor a meta.properties that says which cluster it was: to join that \
-         cluster start with --join-only, to begin a new one choose an empty data folder",
+        "{} has records of a cluster, but neither its metadata nor a meta.properties that \
+         identifies it: to join that cluster, start with --join-only; to create a new one, use \
+         an empty data directory",
         .0.display()
     )]
     NotEmpty(PathBuf),
     /// A new cluster would not know the logs in a further directory.
     #[error(
-        "{} has logs of a cluster whose metadata is not in the data folder: put the directory with the metadata back; to begin a new \
-         cluster choose empty directories",
+        "{} has logs of a cluster whose metadata is not in the data directory: restore the \
+         directory with the metadata, or use empty directories to create a new cluster",
         .0.display()
     )]
     WithoutMetadata(PathBuf),

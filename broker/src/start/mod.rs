@@ -97,7 +97,9 @@ impl Broker {
         if bootstrap::are_only_this_node(&servers, &listeners) {
             if !servers.is_empty() {
                 tracing::warn!(
-                    "controller.quorum.bootstrap.servers names only this node, which therefore begins a cluster if its disk is empty: if there are other nodes, name them too"
+                    "controller.quorum.bootstrap.servers lists only this node, so it bootstraps \
+                     a new cluster if its disk is empty: list the other nodes too, if there are \
+                     any"
                 );
             }
             servers.clear();

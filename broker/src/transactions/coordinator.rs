@@ -443,7 +443,8 @@ impl Inner {
             slot.fail();
             tracing::warn!(
                 partition,
-                "too few replicas are in sync to commit what the leader before has written; until then its transactional ids are not served"
+                "too few replicas are in sync to commit the previous leader's records; its \
+                 transactional ids are unavailable until then"
             );
             Ok(())
         };
@@ -477,7 +478,7 @@ impl Inner {
         let batch = batch.build().map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)?;
         let appended = self.log.append(slot.led, batch, None, now_ms).inspect_err(|error| {
             let partition = slot.led.partition;
-            tracing::debug!(partition, error = error.name(), "transactional ids are not written");
+            tracing::debug!(partition, error = error.name(), "failed to write transaction state");
         })?;
         let end_offset = appended.base_offset + write.records.len() as i64;
         let (inner, slot, write) = (Arc::clone(self), Arc::clone(slot), write.id);

@@ -66,7 +66,7 @@ mod tests {
     #[test]
     fn what_comes_while_a_request_is_under_way_goes_with_the_next() {
         let lanes = Lanes::default();
-        assert!(lanes.add(1, "a1") && lanes.add(2, "x"), "nobody sends yet");
+        assert!(lanes.add(1, "a1") && lanes.add(2, "x"), "no sender is active yet");
         assert!(!lanes.add(1, "b1") && !lanes.add(1, "a2") && !lanes.add(1, "a3"));
         let next = |node| lanes.next(node, |item| (item.as_bytes()[0], 1));
         assert_eq!(next(1), ["a1", "b1"], "no two of one key");

@@ -36,8 +36,9 @@ impl EpochFile {
         let mark = FolderMark::read(&*disk, dir)?;
         if mark == FolderMark::Copy {
             tracing::warn!(
-                "{} looks like a copy: its folder-mark is another file than the one that was made. Unless the broker was stopped cleanly \
-                 before, it may lack records, and fetches them from the other brokers before it counts as in sync",
+                "{} looks like a copy: its folder-mark is not the original file. Unless the \
+                 broker was shut down cleanly, it may lack records, and fetches them from the \
+                 other brokers before it rejoins the ISR",
                 dir.display()
             );
             // Durable before the folder is marked as an original again.

@@ -71,7 +71,7 @@ impl LogDirFailure {
             if let Some((disk, marker)) = &self.marker
                 && let Err(error) = disk.open(marker, OpenMode::Create)
             {
-                tracing::warn!("the next start will trust what the system has in memory: {error}");
+                tracing::warn!("the next start will trust the page cache: {error}");
             }
         });
     }

@@ -160,6 +160,6 @@ mod tests {
             flusher.request(Arc::new(Broken));
         }
         drop(flusher);
-        assert_eq!(errors.lock().len(), 1, "each thread goes on, and one has said so");
+        assert_eq!(errors.lock().len(), 1, "all threads continue, and one reports the error");
     }
 }

@@ -207,7 +207,7 @@ pub(crate) async fn ask(cluster: &Cluster, method: &str, path: &str) -> (u16, St
                 return (status, body);
             }
         }
-        assert!(begun.elapsed() < SOON, "{method} {path}: nobody answers");
+        assert!(begun.elapsed() < SOON, "{method} {path}: no response");
     }
 }
 

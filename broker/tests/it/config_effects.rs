@@ -60,7 +60,7 @@ async fn an_address_has_as_many_connections_as_it_may() {
     let both = [nobody[0], ("max.connections.per.ip.overrides", SET, Some(""))];
     let (code, message) = alter(&mut conn, BROKER, "", &both).await;
     assert_eq!(code, ErrorCode::INVALID_CONFIG);
-    assert!(message.contains("lets nobody connect"), "{message}");
+    assert!(message.contains("blocks all connections"), "{message}");
 }
 
 /// A batch of one record with so many bytes of text, as it arrives from the topic.

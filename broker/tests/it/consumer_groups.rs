@@ -147,7 +147,7 @@ async fn members_share_partitions_and_commit_in_their_epochs() {
     let mut b = Member::join(&broker, "b", &["t"]).await;
     until(&mut [&mut a, &mut b], &[2, 2]).await;
     let all = a.owned.iter().chain(&b.owned).flat_map(|topic| &topic.partitions);
-    assert_eq!(all.collect::<BTreeSet<_>>().len(), 4, "nobody has what another one has");
+    assert_eq!(all.collect::<BTreeSet<_>>().len(), 4, "no partition has two owners");
 
     let mut request = commit(GROUP, None, "t", 7);
     (request.member_id, request.generation_id_or_member_epoch) = ("a".into(), a.epoch);

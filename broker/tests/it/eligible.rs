@@ -230,7 +230,7 @@ async fn a_broker_that_was_unregistered_does_not_lead_with_an_empty_disk() {
         ErrorCode(Conn::to(cluster.addrs[0]).await.call(&request, 0).await.error_code)
     };
     assert_eq!(unregister(2).await, ErrorCode::NONE);
-    assert_eq!(unregister(1).await, ErrorCode::INVALID_REQUEST, "nobody else has everything");
+    assert_eq!(unregister(1).await, ErrorCode::INVALID_REQUEST, "no other replica has all records");
     cluster.kill(1).await;
     cluster.until((-1, vec![], vec![1])).await;
     std::fs::remove_dir_all(cluster.folder(2)).unwrap();

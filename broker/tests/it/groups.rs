@@ -413,7 +413,7 @@ async fn groups_are_listed_described_and_deleted() {
     broker.restart().await;
     let mut conn = find(&broker, "simple").await;
     find(&broker, "busy").await;
-    assert_eq!(fetched(&mut conn, "simple", "t").await.0, -1, "deleted for good");
+    assert_eq!(fetched(&mut conn, "simple", "t").await.0, -1, "deleted permanently");
     assert_eq!(list(&mut conn, &[], &[]).await, BTreeMap::from([own(("busy", "Stable"))]));
 }
 

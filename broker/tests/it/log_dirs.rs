@@ -304,7 +304,7 @@ async fn a_directory_that_fails_takes_only_its_own_replicas_offline() {
     while metric(broker, "vltava_broker_offline_log_dirs").await == "0" {
         write(&writing, "t", written..written + 10).await;
         written += 10;
-        assert!(begun.elapsed() < SOON, "nobody notices");
+        assert!(begun.elapsed() < SOON, "the failure was not detected");
     }
     // Acknowledged by others where this broker has led.
     write(&writing, "t", written..written + 100).await;

@@ -65,7 +65,9 @@ async fn committed_offsets_are_found_whatever_number_of_partitions_is_asked_for(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn groups_wait_for_brokers_that_have_yet_to_come() {
-    tokio::time::timeout(PATIENCE, found_when_all_have_come()).await.expect("nobody is found");
+    tokio::time::timeout(PATIENCE, found_when_all_have_come())
+        .await
+        .expect("no coordinator was found");
 }
 
 async fn found_when_all_have_come() {

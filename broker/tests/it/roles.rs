@@ -195,5 +195,5 @@ async fn a_broker_that_knows_no_controllers_is_told_what_to_do() {
     assert!(refused.to_string().contains("controller.quorum.bootstrap.servers"), "{refused}");
     let itself = alone.with("controller.quorum.voters", "0@127.0.0.1:1");
     let refused = Broker::start(itself).await.unwrap_err();
-    assert!(refused.to_string().contains("add the role controller"), "{refused}");
+    assert!(refused.to_string().contains("add the controller role"), "{refused}");
 }

@@ -140,7 +140,7 @@ async fn keeps_to_the_rate(
 async fn whoever_moves_partitions_keeps_to_the_bandwidth_of_reassignments() {
     let cluster = Cluster::start(4).await;
     topic(&cluster, "t", &[0, 1, 2]).await;
-    assert_eq!(throttled(&cluster, 1, "in").await, 0, "nobody was limited so far");
+    assert_eq!(throttled(&cluster, 1, "in").await, 0, "nothing was throttled so far");
     let key = "reassignment.replication.throttled.rate";
     let begun = Instant::now();
     set(&cluster, 4, "", &[(key, &RATE.to_string())]).await;

@@ -14,14 +14,13 @@ use crate::output;
 use crate::up::apps::{self, Apps, DesiredApp};
 use crate::visible;
 
-const EXAMPLES: &str = "\
-Examples:
+const EXAMPLES: &str = "Examples:
   vltava app test examples/wordcount/app.yaml
   vltava app check examples/wordcount
   vltava app graph examples/wordcount/app.yaml > wordcount.svg
   vltava app reset examples/wordcount/app.yaml --dry-run
 
-Exit codes: 0 all is well, 1 an app does not compile, a test failed or a reset was refused, 2 wrong usage.";
+Exit codes: 0 success, 1 an app does not compile, a test failed or a reset was rejected, 2 usage error.";
 
 /// Check, test, draw and reset StreamsApps
 #[derive(Debug, Args)]

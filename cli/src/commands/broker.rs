@@ -129,7 +129,7 @@ pub(crate) async fn run(args: BrokerArgs) -> anyhow::Result<ExitCode> {
         () = stop.cancelled() => {}
         why = broker.failed() => {
             broker.give_up().await;
-            anyhow::bail!("the broker cannot go on: {why}");
+            anyhow::bail!("the broker failed: {why}");
         }
     }
     broker.shutdown().await?;
@@ -140,7 +140,7 @@ pub(crate) async fn run(args: BrokerArgs) -> anyhow::Result<ExitCode> {
 fn first_log_dir(settings: &BTreeMap<String, String>) -> anyhow::Result<PathBuf> {
     let list = settings.get("log.dirs").or_else(|| settings.get("log.dir"));
     let first = list.and_then(|list| list.split(',').map(str::trim).find(|dir| !dir.is_empty()));
-    first.map(PathBuf::from).context("say where the data is kept: give --data-dir, or set log.dirs")
+    first.map(PathBuf::from).context("no data directory: pass --data-dir, or set log.dirs")
 }
 
 /// A variable that comes from a ConfigMap may be there and empty.

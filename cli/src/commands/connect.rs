@@ -56,7 +56,8 @@ impl FilesArgs {
     pub(super) fn dir(self) -> PathBuf {
         if is_root(&self.files_dir) {
             tracing::warn!(
-                "the folder for files is /, so connectors that are made over REST may read and write any file; set --files-dir"
+                "the files directory is /, so connectors created over REST can read and write \
+                 any file; set --files-dir"
             );
         }
         self.files_dir

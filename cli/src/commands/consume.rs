@@ -20,12 +20,11 @@ use crate::{output, shutdown, visible};
 /// Longest wait in one poll, so that a signal is heard.
 const POLL: Duration = Duration::from_millis(250);
 
-const EXAMPLES: &str = "\
-Examples:
-  vltava consume lines                                   what comes from now on; Ctrl-C ends
-  vltava consume lines --from-beginning --exit           what is there, then end
+const EXAMPLES: &str = "Examples:
+  vltava consume lines                                   read new records until Ctrl-C
+  vltava consume lines --from-beginning --exit           read existing records, then exit
   vltava consume word-counts --from-beginning --keys --value-format long
-  vltava consume lines --group readers --max 10          as member of a group, offsets are kept";
+  vltava consume lines --group readers --max 10          join a group and commit offsets";
 
 /// Read records, one a line of standard output
 #[derive(Debug, Args)]
@@ -186,7 +185,7 @@ async fn commit(
     ends.retain(|partition, end| next.get(partition).is_none_or(|next| next < end));
     if args.group.is_some() {
         let offsets: Vec<_> = next.into_iter().collect();
-        consumer.commit(&offsets).await.context("cannot keep the group's offsets")?;
+        consumer.commit(&offsets).await.context("cannot commit the group's offsets")?;
     }
     Ok(())
 }

@@ -57,12 +57,12 @@ pub(crate) async fn run(args: HttpArgs) -> anyhow::Result<ExitCode> {
     let response = request.send().await.map_err(reqwest::Error::without_url)?;
     let (status, body) = (response.status(), response.text().await?);
     if !status.is_success() {
-        bail!("the answer is {status}: {}", body.trim());
+        bail!("the server returned {status}: {}", body.trim());
     }
     writeln!(std::io::stdout().lock(), "{}", body.trim_end())?;
     Ok(ExitCode::SUCCESS)
 }
 
 fn method(text: &str) -> Result<Method, String> {
-    text.to_ascii_uppercase().parse().map_err(|_| format!("'{text}' is no method of HTTP"))
+    text.to_ascii_uppercase().parse().map_err(|_| format!("'{text}' is not an HTTP method"))
 }

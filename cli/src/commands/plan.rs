@@ -14,19 +14,14 @@ const CHANGES: u8 = 3;
 /// Something would be refused.
 const REFUSED: u8 = 4;
 
-const EXAMPLES: &str = "\
-Examples:
+const EXAMPLES: &str = "Examples:
   vltava plan -f topics/                             against the broker on this machine
   vltava plan -f topics/ --bootstrap kafka:9092      against a cluster
-  vltava plan -f shop/ --kubernetes -n shop          against Kubernetes, by ~/.kube/config
+  vltava plan -f shop/ --kubernetes -n shop          against Kubernetes, using ~/.kube/config
 
-Nothing is changed. Over Kafka's protocol it shows which topics would be made, changed (with partitions and \
-bytes to copy) or refused. With --kubernetes it asks the API server about objects of every kind, and the operator \
-says which brokers an edit of a Cluster would add, remove and restart, and how much data would move. There, a \
-field of a spec that the files leave out counts as taken away.
+Nothing is changed. Over the Kafka protocol, the plan shows which topics would be created, changed (with partitions and bytes to copy) or rejected. With --kubernetes, it checks objects of every kind with the API server, and the operator reports which brokers a Cluster change would add, remove and restart, and how much data would move. In that mode, a spec field that the files omit counts as removed.
 
-Exit codes: 0 everything is as described; 3 something would change; 4 something would be refused; \
-1 the cluster or a file cannot be read; 2 wrong usage.";
+Exit codes: 0 no changes; 3 something would change; 4 something would be rejected; 1 the cluster or a file cannot be read; 2 usage error.";
 
 /// Show what applying files would change, without doing it
 #[derive(Debug, Args)]

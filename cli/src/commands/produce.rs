@@ -16,9 +16,8 @@ const MAX_IN_FLIGHT: usize = 10_000;
 /// Longest line that is read.
 const MAX_LINE_BYTES: usize = 64 << 20;
 
-const EXAMPLES: &str = "\
-Examples:
-  vltava produce lines < book.txt                       one record a line
+const EXAMPLES: &str = "Examples:
+  vltava produce lines < book.txt                       one record per line
   echo 'alice:42' | vltava produce visits -k : --value-format long
   seq 1000 | vltava produce numbers --compression zstd";
 

@@ -9,26 +9,20 @@ use clap::Args;
 use crate::console::Console;
 use crate::up::{self, UpConfig};
 
-const EXAMPLES: &str = "\
-Examples:
-  vltava up -f examples/wordcount          run a pipeline, keep going, follow edits of the files
-  vltava up -f examples/wordcount --once   end when all input is counted and written
+const EXAMPLES: &str = "Examples:
+  vltava up -f examples/wordcount          run a pipeline and watch its files for changes
+  vltava up -f examples/wordcount --once   exit when all input is processed
   vltava up -f topics.yaml -f app.yaml     only these files
   vltava up --brokers 3                    three brokers that replicate, ports 9092 to 9094
-  vltava up --ephemeral                    an empty platform that forgets everything at the end
+  vltava up --ephemeral                    an empty platform whose data is deleted on exit
 
-The files hold objects of vltava.dev/v1alpha1 (Cluster, Topic, SchemaRegistry, Connect, Connector, StreamsApp), the \
-same that kubectl applies to a Kubernetes cluster with the operator. Relative paths in file \
-connectors start at the folder of the YAML file that names them.
+The files contain vltava.dev/v1alpha1 resources (Cluster, Topic, SchemaRegistry, Connect, Connector, StreamsApp), the same ones that the operator runs on Kubernetes. Relative paths in file connectors are resolved against the directory of their YAML file.
 
-What is taken out of the files stops. A topic stays, unless its object has 'deletionPolicy: delete': \
-then it is deleted 20 seconds later. Nothing is removed because a file was not given or has a mistake: \
-connectors of an earlier run go on.
+Removing a resource from the files stops it. A topic is retained, unless it has 'deletionPolicy: delete': then it is deleted 20 seconds later. Nothing is removed because a file is omitted or invalid: connectors from an earlier run keep running.
 
-Ctrl-C stops cleanly; the next start goes on where this one stopped.
+Ctrl-C stops cleanly; the next start resumes where this one stopped.
 
-Exit codes: 0 stopped by a signal, or all done (--once); 1 something failed, or an object was \
-refused (--once); 2 wrong usage.";
+Exit codes: 0 stopped by a signal, or finished (--once); 1 something failed, or an object was rejected (--once); 2 usage error.";
 
 /// Run a whole platform on this machine from YAML files
 #[derive(Debug, Args)]

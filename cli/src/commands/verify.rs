@@ -25,15 +25,13 @@ const KEYS: u64 = 101;
 /// Reading ends when nothing has come for so long, although more should be there.
 const READ_PATIENCE: Duration = Duration::from_secs(60);
 
-const EXAMPLES: &str = "\
-Examples:
+const EXAMPLES: &str = "Examples:
   vltava verify checked --seconds 60 --rate 500
   vltava verify checked --seconds 600 --create-partitions 6    while brokers are killed
 
-Writes numbered records with acks=all by an idempotent producer, then reads the topic from its \
-beginning. What was acknowledged must be there, once, and in order.
+Writes numbered records with an idempotent producer and acks=all, then reads the topic from the beginning. Every acknowledged record must appear exactly once and in order.
 
-Exit codes: 0 all is well; 1 a record was lost, duplicated, out of order or not acknowledged.";
+Exit codes: 0 success; 1 a record was lost, duplicated, out of order or not acknowledged.";
 
 /// Write numbered records and check that the cluster keeps them
 #[derive(Debug, Args)]

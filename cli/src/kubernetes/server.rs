@@ -79,13 +79,14 @@ impl Place<'_> {
 
     /// Status code, warnings and body of the answer.
     async fn send(&self, request: Built) -> anyhow::Result<(u16, Vec<String>, Json)> {
-        let request = request.context("cannot ask the API server")?.map(Body::from);
+        let request = request.context("cannot build the API server request")?.map(Body::from);
         let answer = self.client.send(request).await.context("the API server does not answer")?;
         let code = answer.status().as_u16();
         let headers = answer.headers().get_all("warning").iter();
         let warnings = headers.filter_map(|value| warning(value.to_str().ok()?)).collect();
-        let body = answer.into_body().collect_bytes().await.context("half an answer")?;
-        let body = serde_json::from_slice(&body).context("the API server's answer is no JSON")?;
+        let body = answer.into_body().collect_bytes().await.context("incomplete response")?;
+        let body =
+            serde_json::from_slice(&body).context("the API server's response is not JSON")?;
         Ok((code, warnings, body))
     }
 }
@@ -93,7 +94,7 @@ impl Place<'_> {
 fn message(status: &Json, code: u16) -> String {
     match status["message"].as_str() {
         Some(text) => text.to_owned(),
-        None => format!("the API server answers {code}"),
+        None => format!("the API server returned {code}"),
     }
 }
 

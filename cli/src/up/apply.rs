@@ -74,7 +74,7 @@ pub(crate) async fn apply(platform: &mut Platform, action: &Action) -> Result<()
     match tokio::time::timeout(ACTION_TIMEOUT, act(platform, action)).await {
         Ok(result) => result,
         Err(_) => Err(ApplyError::passing(format!(
-            "{action}: no answer within {} s",
+            "{action}: timed out after {} s",
             ACTION_TIMEOUT.as_secs()
         ))),
     }

@@ -157,7 +157,7 @@ fn listens(site: &Site) -> Result<Vec<SocketAddr>, String> {
     if site.kafka_port != 0 || site.brokers == 1 {
         let port = |i: u16| site.kafka_port.checked_add(i);
         let ports: Option<Vec<u16>> = (0..site.brokers).map(port).collect();
-        let ports = ports.ok_or("there are not so many ports behind --kafka-port")?;
+        let ports = ports.ok_or("there are not enough ports above --kafka-port")?;
         return Ok(ports.into_iter().map(|port| SocketAddr::new(site.bind, port)).collect());
     }
     // Each must know the others' ports before it starts. All are held until the last one is known.

@@ -94,7 +94,7 @@ impl Engine {
         let described = self.desired.config(part);
         let key = described.and_then(|(_, config)| start::named_in(&error.to_string(), config));
         let key = key.map(str::to_owned);
-        let message = format!("{error}; what ran before goes on");
+        let message = format!("{error}; running resources are unchanged");
         (self.desired.object_of(part), ApplyError { message, transient: false, key })
     }
 }

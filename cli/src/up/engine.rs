@@ -142,7 +142,7 @@ impl Engine {
         let actual = match observe::observe(platform, &self.desired).await {
             Ok(actual) => actual,
             Err(error) => {
-                tracing::warn!("cannot look at what runs: {error}");
+                tracing::warn!("cannot read the current state: {error}");
                 return Ok(None);
             }
         };

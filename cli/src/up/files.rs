@@ -18,7 +18,7 @@ const EXTENSIONS: [&str; 3] = ["yaml", "yml", "json"];
 pub(crate) enum FileError {
     #[error("cannot read {path}: {reason}")]
     Unreadable { path: String, reason: String },
-    #[error("{path} has {bytes} bytes; a description has at most {MAX_FILE_BYTES}")]
+    #[error("{path} has {bytes} bytes; the limit is {MAX_FILE_BYTES}")]
     TooLarge { path: String, bytes: u64 },
     #[error("{path} is not text (UTF-8)")]
     NotText { path: String },

@@ -53,7 +53,8 @@ pub(crate) fn find(data_dir: &Path, brokers: u16) -> Result<Cluster, String> {
     let shown = data_dir.display();
     if usize::from(brokers) < voters {
         return Err(format!(
-            "the cluster in {shown} began with {voters} brokers, and each of them votes; start it with --brokers {voters} or more"
+            "the cluster in {shown} was created with {voters} brokers, all of them voters; start \
+             it with --brokers {voters} or more"
         ));
     }
     // While a first start is cut short there may be ids, but no topic.
@@ -63,7 +64,8 @@ pub(crate) fn find(data_dir: &Path, brokers: u16) -> Result<Cluster, String> {
     let Member { cluster: id, has_partitions: is_founded } = member.clone();
     if let Some((other, _)) = members.iter().find(|(_, member)| member.cluster != id) {
         return Err(format!(
-            "{} belongs to another cluster than the other brokers' folders: move it away, and the broker gets its data from them",
+            "{} belongs to another cluster than the other brokers' directories: move it away, \
+             and the broker replicates its data from them",
             folder(data_dir, *other).display()
         ));
     }
@@ -86,8 +88,9 @@ fn check_votes(data_dir: &Path, voters: usize, without_data: &[i32]) -> Result<(
         return Ok(());
     }
     Err(format!(
-        "the data of {} of the {voters} brokers that vote in the cluster is gone ({}), and the cluster cannot work without it: \
-         put it back, or begin anew in another folder with --data-dir",
+        "the data of {} of the {voters} voting brokers is missing ({}), and the cluster cannot \
+         work without it: restore it, or create a new cluster in another directory with \
+         --data-dir",
         lost.len(),
         lost.join(", ")
     ))

@@ -80,8 +80,8 @@ impl Desired {
         let changed = self.registry.take_if(|o| o.name == *name && o.spec.config.topic != *topic);
         let Some(object) = changed else { return };
         let message = format!(
-            "{TOPIC_KEY} cannot be changed once the registry has run: ids in records would stand for other schemas; write {topic}, or \
-             create another SchemaRegistry instead"
+            "{TOPIC_KEY} cannot be changed once the registry has run: ids in records would refer \
+             to other schemas; set it to {topic}, or create another SchemaRegistry instead"
         );
         let refusal = object.refuse(&["config", TOPIC_KEY], message);
         self.refused.insert(ObjectKey::new(Kind::SchemaRegistry, object.name), refusal);

@@ -169,7 +169,8 @@ fn name(origin: &Origin) -> Result<String, Refusal> {
         Some(name) => Err(Refusal::new(
             origin.at(&["metadata", "name"]),
             format!(
-                "'{name}' is no valid name; use lower-case letters, digits, '-' and '.', at most 253, beginning and ending with a letter or digit"
+                "'{name}' is not a valid name; use lower-case letters, digits, '-' and '.', at \
+                 most 253, beginning and ending with a letter or digit"
             ),
         )),
         None => Err(Refusal::new(

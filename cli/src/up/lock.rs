@@ -16,10 +16,11 @@ pub(crate) struct Lock {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum LockError {
     #[error(
-        "{folder} is in use by another vltava up (process {pid}); stop it, or choose another folder with --data-dir"
+        "{folder} is in use by another vltava up (process {pid}); stop it, or choose another \
+         directory with --data-dir"
     )]
     Held { folder: String, pid: String },
-    #[error("cannot use {folder}: {reason}; choose another folder with --data-dir")]
+    #[error("cannot use {folder}: {reason}; choose another directory with --data-dir")]
     Unusable { folder: String, reason: String },
 }
 
@@ -71,7 +72,7 @@ mod tests {
         let first = Lock::take(&inside).expect("free");
         let error = Lock::take(&inside).expect_err("held").to_string();
         let expected = format!(
-            "{} is in use by another vltava up (process {}); stop it, or choose another folder with --data-dir",
+            "{} is in use by another vltava up (process {}); stop it, or choose another directory with --data-dir",
             inside.display(),
             std::process::id()
         );

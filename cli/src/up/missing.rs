@@ -112,5 +112,8 @@ impl Missing {
 
 /// Says what happens to an object at the end of the grace.
 pub(crate) fn until(consequence: &str) -> String {
-    format!("no file describes it: {consequence} if that is still so after {} s", GRACE.as_secs())
+    format!(
+        "no file describes it: {consequence} if it is still missing after {} s",
+        GRACE.as_secs()
+    )
 }

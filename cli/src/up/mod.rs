@@ -102,7 +102,7 @@ pub(crate) async fn run(config: UpConfig, console: &Console) -> anyhow::Result<E
             tempfile::Builder::new()
                 .prefix("vltava-")
                 .tempdir()
-                .context("cannot make a temporary folder")?,
+                .context("cannot create a temporary directory")?,
         ),
     };
     let data_dir = match (&config.data_dir, &temporary) {
@@ -171,18 +171,16 @@ pub(crate) async fn run(config: UpConfig, console: &Console) -> anyhow::Result<E
 fn tell(display: &mut Display, end: Option<&End>) -> ExitCode {
     match end {
         Some(End::Stopped) => {
-            display.finish("stopped; the next start goes on from here");
+            display.finish("stopped; the next start resumes from here");
             ExitCode::SUCCESS
         }
         Some(End::UsedUp { stalled: 0 }) => {
-            display.finish("done: all input is used up and every result is written");
+            display.finish("done: all input is processed and all results are written");
             ExitCode::SUCCESS
         }
         Some(End::UsedUp { stalled }) => {
             let what = status::count(*stalled as u64, "object");
-            display.finish(&format!(
-                "error: {what} cannot work as described; the errors above say why and what to do"
-            ));
+            display.finish(&format!("error: {what} cannot run; see the errors above"));
             ExitCode::FAILURE
         }
         None => ExitCode::FAILURE,
@@ -204,7 +202,7 @@ fn files_dir(files: &[PathBuf]) -> PathBuf {
 
 fn shown(data_dir: &Path, temporary: bool) -> String {
     if temporary {
-        format!("{} (until the end)", data_dir.display())
+        format!("{} (deleted on exit)", data_dir.display())
     } else {
         data_dir.display().to_string()
     }

@@ -135,7 +135,7 @@ fn show_secrets(config: &mut BTreeMap<String, String>, put: Option<&BTreeMap<Str
 }
 
 fn first_line(trace: &str) -> String {
-    trace.lines().next().unwrap_or("it failed without a word").to_owned()
+    trace.lines().next().unwrap_or("it failed without an error message").to_owned()
 }
 
 fn app(running: &RunningApp) -> ActualApp {

@@ -25,7 +25,7 @@ pub(crate) async fn is_used_up(
     let ready = |stage: &Stage| statuses.get(&stage.key).is_some_and(Status::is_ready);
     for stage in downstream(stages(desired)).iter().filter(|stage| ready(stage)) {
         if !is_done(platform, desired, &stage.key).await {
-            tracing::debug!(stage = %stage.key, "is still at work");
+            tracing::debug!(stage = %stage.key, "is still processing");
             return false;
         }
     }

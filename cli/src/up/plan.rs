@@ -57,7 +57,9 @@ pub(crate) fn plan(desired: &Desired, actual: &Actual, memory: &Memory, running:
     plan.platform(desired, memory, running);
     plan.removals(desired, actual, memory, running);
     for name in &desired.users {
-        let status = Status::ready("not needed here: the brokers of `vltava up` ask for no login");
+        let status = Status::ready(
+            "not needed here: the brokers of `vltava up` do not require authentication",
+        );
         plan.statuses.insert(ObjectKey::new(Kind::User, name.clone()), status);
     }
     for (name, object) in &desired.topics {
@@ -77,7 +79,7 @@ pub(crate) fn plan(desired: &Desired, actual: &Actual, memory: &Memory, running:
         } else if memory.missing().contains(&key) {
             plan.actions.push((key, Action::StopRegistry));
         } else {
-            let detail = "it runs on: a file that has a mistake, or is not read, may describe it";
+            let detail = "it keeps running: an invalid or unread file may describe it";
             plan.statuses.insert(key, Status::ready(detail));
         }
     }

@@ -46,9 +46,9 @@ pub(crate) struct Site {
 /// Why a part does not start.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum PlatformError {
-    #[error("the broker does not start: {0}")]
+    #[error("the broker failed to start: {0}")]
     Broker(String),
-    #[error("the Connect worker does not start: {0}")]
+    #[error("the Connect worker failed to start: {0}")]
     Connect(String),
 }
 
@@ -185,7 +185,7 @@ async fn query_listener(bind: IpAddr) -> Result<QueryListener, ListenError> {
 pub(super) async fn stop_in_time(what: &str, stop: impl Future) {
     if tokio::time::timeout(STOP_TIMEOUT, stop).await.is_err() {
         tracing::warn!(
-            "{what} did not stop within {} s; going on without it",
+            "{what} did not stop within {} s; continuing without it",
             STOP_TIMEOUT.as_secs()
         );
     }

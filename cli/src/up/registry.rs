@@ -21,7 +21,7 @@ pub(crate) enum RegistryError {
         "another server listens on {0}, where connectors expect the SchemaRegistry of {1}; stop it, or give that file and correct it"
     )]
     Taken(SocketAddr, PathBuf),
-    #[error("the schema registry does not start: {0}")]
+    #[error("the schema registry failed to start: {0}")]
     Start(String),
 }
 

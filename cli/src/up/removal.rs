@@ -102,8 +102,8 @@ fn is_there(applied: &Applied, actual: &Actual) -> bool {
 /// What a user should know of a connector that goes on running though no file describes it.
 fn kept(name: &str, applied: &Applied, connect_url: &str) -> String {
     format!(
-        "connector {name} goes on running as {} described it, which was not given; to remove it: curl -X DELETE \
-         {connect_url}/connectors/{name}",
+        "connector {name} keeps running as described in {}, which was not given; to remove it: \
+         curl -X DELETE {connect_url}/connectors/{name}",
         applied.file.display()
     )
 }

@@ -59,7 +59,7 @@ impl Desired {
         for other in all {
             let place = other.origin.at(&["metadata", "name"]);
             let message = format!(
-                "vltava up runs one {what}, and {}/{} at {} is it; remove this one, or start it by another vltava up",
+                "vltava up runs one {what}, which is {}/{} at {}; remove this one, or run it in another vltava up",
                 kind.name(),
                 first.name,
                 first.origin.at(&["metadata", "name"]),

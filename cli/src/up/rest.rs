@@ -48,7 +48,7 @@ impl Proxy {
             Err(StartError::Listen { address, .. }) if up.rest_port.is_none() => Ok(Some(format!(
                 "no REST proxy: {address} is taken; --rest-port gives it another port"
             ))),
-            Err(error) => Err(anyhow::Error::new(error).context("the REST proxy does not start")),
+            Err(error) => Err(anyhow::Error::new(error).context("the REST proxy failed to start")),
         }
     }
 

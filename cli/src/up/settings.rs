@@ -112,7 +112,7 @@ pub(crate) fn notes(desired: &Desired, last: &LastSettings, running: &Running) -
         let worked = last.of(part).filter(|worked| !worked.config.is_empty())?;
         let (kind, file) = (part.kind().name(), worked.file.as_ref()?.display());
         Some(if running.config(part).is_empty() {
-            format!("the {kind} in {file} is gone: the defaults take the place of its settings")
+            format!("the {kind} in {file} was removed: its settings revert to the defaults")
         } else {
             format!("the settings of the {kind} in {file} stay as they were")
         })

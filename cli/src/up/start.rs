@@ -6,8 +6,8 @@ use super::platform::{Platform, PlatformError, Site};
 use super::settings::{Config, LastSettings, Part, Worked};
 
 /// Why there is no start with the defaults.
-const UNKNOWN: &str =
-    "it is not known what ran here before, and the defaults could delete records or begin anew";
+const UNKNOWN: &str = "the previous settings are unknown, and the defaults could delete records or restart \
+     processing from the beginning";
 
 /// Settings to start a part with, and those that it gets if it does not start with them.
 #[derive(Debug, PartialEq, Eq)]

@@ -26,7 +26,7 @@ pub(crate) fn need(topic: &str, place: Place, desired: &Desired, actual: &Actual
         return Need::Missing(Refusal::new(
             place,
             format!(
-                "topic '{topic}' is missing because Topic/{topic} was refused; correct that first"
+                "topic '{topic}' is missing because Topic/{topic} was rejected; correct that first"
             ),
         ));
     }

@@ -45,7 +45,7 @@ pub(crate) async fn restore(data_dir: &Path, addrs: &[SocketAddr], voters: usize
     let client = Client::new(ClientConfig::new(&servers.join(",")).with_client_id("vltava-up"));
     let changed = tokio::time::timeout(TIMEOUT, change_all(&client.admin(), &own, addrs)).await;
     if changed.is_err() {
-        tracing::warn!("a broker with a new folder does not vote yet; the next start tries again");
+        tracing::warn!("a broker with a new directory is not a voter yet; the next start retries");
     }
 }
 

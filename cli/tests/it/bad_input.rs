@@ -26,8 +26,7 @@ fn the_others_go_on_and_the_exit_code_tells() {
             "error: {file}:23: topic 'nowhere' does not exist; add a Topic object for it, or run: vltava topic create nowhere"
         ),
         "is not valid YAML".to_owned(),
-        "error: 4 objects cannot work as described; the errors above say why and what to do"
-            .to_owned(),
+        "error: 4 objects cannot run; see the errors above".to_owned(),
     ] {
         assert!(said.contains(&expected), "no '{expected}' in:\n{said}");
     }
@@ -45,7 +44,8 @@ fn partitions_cannot_be_reduced() {
     let (status, said) = Up::start(args).end();
     assert_eq!(status.code(), Some(1), "{said}");
     let expected = format!(
-        "error: {}:9: topic 'lines' has 3 partitions and Kafka cannot remove any; write partitions: 3 or make another topic",
+        "error: {}:9: topic 'lines' has 3 partitions and Kafka cannot remove any; set \
+         partitions: 3 or create another topic",
         example.path("topics.yaml").display()
     );
     assert!(said.contains(&expected), "{said}");

@@ -169,7 +169,7 @@ fn a_topic_that_asks_for_it_is_deleted_with_its_object() {
     let up = Up::start(["-f", &folder, "--data-dir", &data]);
     up.wait_for("all 1 object ready");
     std::fs::remove_file(topics.join("scratch.yaml")).expect("removed");
-    up.wait_for("topic scratch is deleted if that is still so after 20 s");
+    up.wait_for("topic scratch is deleted if it is still missing after 20 s");
     up.wait_for("Topic/scratch removed");
     let left = listed(&up);
     assert!(!left.contains("scratch") && left.contains("other"), "{left}");

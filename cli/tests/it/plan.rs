@@ -26,7 +26,7 @@ fn changes_are_told_by_text_and_exit_code_and_not_made() {
 
     succeed(&["topic", "create", "lines", "-p", "3", "-b", &kafka], "");
     let (code, told) = plan("  partitions: 3\n");
-    assert_eq!((code, told.contains("1 as described")), (Some(0), true), "{told}");
+    assert_eq!((code, told.contains("1 unchanged")), (Some(0), true), "{told}");
 
     let (code, told) = plan("  partitions: 4\n  config: {retention.ms: 1000}\n");
     assert_eq!(code, Some(3), "{told}");

@@ -17,7 +17,7 @@ fn signals_stop_cleanly_and_the_next_start_goes_on() {
         up.signal(signal);
         let (status, said) = up.end();
         assert_eq!(status.code(), Some(0), "{said}");
-        assert!(said.contains("stopped; the next start goes on from here"), "{said}");
+        assert!(said.contains("stopped; the next start resumes from here"), "{said}");
         example.append("lines.txt", "one more line for the next start\n");
     }
     let (status, said) = Up::start(args.iter().copied().chain(["--once"])).end();
@@ -56,7 +56,7 @@ fn a_folder_that_is_moved_with_its_data_is_not_read_again() {
     std::fs::rename(example.path("first"), example.path("second")).expect("moved");
     let (status, said) = run("second");
     assert!(status.success(), "{said}");
-    assert!(!example.path("first").exists(), "the sink went on in the old folder");
+    assert!(!example.path("first").exists(), "the sink kept writing to the old directory");
     let expected = count_words(&example.read("second/lines.txt"));
     assert_eq!(last_counts(&example.read("second/counts.txt")), expected, "{said}");
 }
@@ -76,7 +76,7 @@ fn a_connector_goes_on_without_its_file_until_it_is_taken_out_of_given_ones() {
     stop(up);
 
     let up = Up::start(["--data-dir", &data]);
-    let line = up.wait_for("connector read-lines goes on running");
+    let line = up.wait_for("connector read-lines keeps running");
     assert!(line.contains("curl -X DELETE http://127.0.0.1:"), "{line}");
     stop(up);
 
@@ -84,7 +84,7 @@ fn a_connector_goes_on_without_its_file_until_it_is_taken_out_of_given_ones() {
     let up = Up::start(given);
     up.wait_for("Connector/read-lines removed");
     up.wait_for("all 6 objects ready");
-    assert!(!up.all().contains("goes on running"), "{}", up.all());
+    assert!(!up.all().contains("keeps running as"), "{}", up.all());
     stop(up);
 }
 

@@ -87,7 +87,7 @@ pub enum ClientError {
     #[error("{0} has no leader")]
     NoLeader(crate::TopicPartition),
     /// The answer lacks what was asked for.
-    #[error("the broker's answer lacks {0}")]
+    #[error("the broker's response lacks {0}")]
     Incomplete(&'static str),
 }
 

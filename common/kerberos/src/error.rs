@@ -49,7 +49,7 @@ pub enum KerberosError {
     #[error("the KDC refuses: {} (error {})", kdc_meaning(*.0), .0)]
     Kdc(i64),
     /// The system has no random bytes.
-    #[error("the system gives no random bytes")]
+    #[error("the system's random number generator failed")]
     Random,
 }
 

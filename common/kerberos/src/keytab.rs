@@ -6,7 +6,7 @@ use crate::encoding::Value;
 use crate::key::{Key, Usage};
 use crate::{KerberosError, Name};
 
-const CUT_OFF: KerberosError = KerberosError::Malformed("an entry of the keytab is cut off");
+const CUT_OFF: KerberosError = KerberosError::Malformed("a keytab entry is truncated");
 
 /// A principal and its keys of the supported types.
 #[derive(Debug)]

@@ -45,7 +45,7 @@ impl Rights {
         let rules = self.read().await;
         let lifetime = match &rules {
             Rules::Unknown(why) => {
-                tracing::warn!(why, "failed to read the ACLs; only super users have rights");
+                tracing::warn!(why, "failed to read the ACLs; only super users are authorized");
                 FAILURE_LIFETIME
             }
             _ => LIFETIME,

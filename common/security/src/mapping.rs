@@ -54,7 +54,8 @@ impl FromStr for MappingRules {
 impl Rule {
     /// Reads the rule at the beginning of `text`, and leaves what follows it.
     fn take(text: &mut &str) -> Result<Self, String> {
-        const FORM: &str = "write DEFAULT or RULE:pattern/replacement/, with L or U behind it";
+        const FORM: &str =
+            "expected DEFAULT or RULE:pattern/replacement/, optionally followed by L or U";
         let (rule, rest) = if let Some(rest) = text.strip_prefix("DEFAULT") {
             (Self::Default, rest)
         } else {

@@ -16,7 +16,7 @@ pub struct Principal(Arc<str>);
 
 /// A text without a colon.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{0:?} is not a principal: write its type and its name, such as User:alice")]
+#[error("{0:?} is not a principal: expected type:name, such as User:alice")]
 pub struct PrincipalError(String);
 
 impl Principal {

@@ -57,10 +57,12 @@ impl From<io::Error> for ConnectError {
         use rustls::Error::{AlertReceived, InvalidCertificate, PeerIncompatible};
         let words = match error.get_ref().and_then(|inner| inner.downcast_ref()) {
             Some(InvalidCertificate(CertificateError::UnknownIssuer)) => {
-                "no authority of the trust store has signed the broker's certificate".to_owned()
+                "the broker's certificate is not signed by a CA in the trust store".to_owned()
             }
-            Some(InvalidCertificate(why)) => format!("the broker's certificate is refused: {why}"),
-            Some(PeerIncompatible(why)) => format!("nothing in common with the broker: {why:?}"),
+            Some(InvalidCertificate(why)) => format!("the broker's certificate is invalid: {why}"),
+            Some(PeerIncompatible(why)) => {
+                format!("the broker's TLS settings are incompatible: {why:?}")
+            }
             Some(AlertReceived(alert)) => match meaning(*alert) {
                 Some(meaning) => format!("{meaning} ({alert:?})"),
                 None => return Self::Io(error),
@@ -75,15 +77,15 @@ impl From<io::Error> for ConnectError {
 fn meaning(alert: AlertDescription) -> Option<&'static str> {
     use AlertDescription as Alert;
     Some(match alert {
-        Alert::CertificateRequired => "the broker wants a client certificate",
-        Alert::CertificateExpired => "the broker says that the client's certificate has expired",
-        Alert::UnknownCA => "the broker does not trust the authority of the client's certificate",
+        Alert::CertificateRequired => "the broker requires a client certificate",
+        Alert::CertificateExpired => "the broker reports that the client's certificate has expired",
+        Alert::UnknownCA => "the broker does not trust the CA of the client's certificate",
         Alert::BadCertificate
         | Alert::CertificateUnknown
         | Alert::CertificateRevoked
         | Alert::UnsupportedCertificate
         | Alert::DecryptError
-        | Alert::AccessDenied => "the broker refused the client's certificate",
+        | Alert::AccessDenied => "the broker rejected the client's certificate",
         Alert::HandshakeFailure | Alert::ProtocolVersion | Alert::InsufficientSecurity => {
             "the broker accepts none of the client's versions, cipher suites or certificates"
         }

@@ -78,9 +78,9 @@ impl<T> Reloading<T> {
         match (self.load)(&self.properties) {
             Ok(loaded) => {
                 *self.current.lock() = Arc::new(loaded);
-                tracing::info!("changed {} are in use for new connections", self.what);
+                tracing::info!("reloaded {} for new connections", self.what);
             }
-            Err(error) => tracing::warn!(%error, "the {} from before stay in use", self.what),
+            Err(error) => tracing::warn!(%error, "keeping the previous {}", self.what),
         }
     }
 }

@@ -23,7 +23,7 @@ impl Encoder {
             && schema.type_() != type_
         {
             return Err(DataError::new(format!(
-                "a {type_} is no value of a {} schema",
+                "a {type_} is not a valid value for a {} schema",
                 schema.type_()
             )));
         }
@@ -88,7 +88,7 @@ impl Encoder {
         match scale {
             Some(scale) if self.numeric_decimals => {
                 let digits = logical::decimal_to_string(bytes, scale)
-                    .ok_or_else(|| DataError::new("a decimal of no or of too many bytes"))?;
+                    .ok_or_else(|| DataError::new("a decimal is empty or too long"))?;
                 text(out, &digits);
                 Ok(())
             }
@@ -112,7 +112,7 @@ impl Encoder {
         if object {
             list(out, b"{", b"}", pairs, |out, (key, value)| {
                 let Value::String(key) = key else {
-                    return Err(DataError::new("a map of string keys holds another key"));
+                    return Err(DataError::new("a map with string keys has a key of another type"));
                 };
                 json(out, &**key)?;
                 out.push(b':');

@@ -114,13 +114,13 @@ impl Value {
                 return Ok(());
             }
             return Err(DataError::new(format!(
-                "null is no value of a required {}",
+                "null is not a valid value for a required {}",
                 schema.type_()
             )));
         };
         if type_ != schema.type_() {
             return Err(DataError::new(format!(
-                "a {type_} is no value of a {} schema",
+                "a {type_} is not a valid value for a {} schema",
                 schema.type_()
             )));
         }
@@ -174,9 +174,15 @@ mod tests {
         assert_eq!(bob.get("name"), Some(&Value::string("bob")));
         assert_eq!(bob.get("height"), None);
         let error = Struct::new(schema.clone(), vec![Value::Null, Value::Null]).unwrap_err();
-        assert_eq!(error.to_string(), "field \"name\": null is no value of a required string");
+        assert_eq!(
+            error.to_string(),
+            "field \"name\": null is not a valid value for a required string"
+        );
         let error = Struct::new(schema, vec![Value::string("x"), Value::Int64(1)]).unwrap_err();
-        assert_eq!(error.to_string(), "field \"age\": a int64 is no value of a int32 schema");
+        assert_eq!(
+            error.to_string(),
+            "field \"age\": a int64 is not a valid value for a int32 schema"
+        );
     }
 
     #[test]

@@ -62,7 +62,7 @@ pub(crate) fn folder(value: &SchemaAndValue, name: &str) -> Result<String, DataE
     let folder = format!("{}={}", escape(name), text.ok_or_else(|| DataError::new(wrong()))?);
     if folder.len() > MAX_PART_BYTES {
         let why = format!(
-            "the field \"{name}\" makes a folder's name longer than {MAX_PART_BYTES} bytes"
+            "the field \"{name}\" makes a directory name longer than {MAX_PART_BYTES} bytes"
         );
         return Err(DataError::new(why));
     }

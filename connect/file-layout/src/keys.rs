@@ -36,27 +36,28 @@ fn rotation() -> [ConfigKey; 8] {
     [
         ConfigKey::required(FLUSH_SIZE, Int)
             .check(Validator::at_least(1))
-            .doc(High, "The files of a Kafka partition end when they hold so many records together."),
+            .doc(High, "Rotate the files of a Kafka partition when they hold this many records in total."),
         key(ROTATE_BYTES, Long, "-1")
-            .doc(Medium, "They end when they hold so many bytes together, before compression. -1: no limit."),
+            .doc(Medium, "Rotate files when they hold this many bytes in total, before compression. -1: no limit."),
         key(ROTATE_INTERVAL, Long, "-1").doc(
             High,
-            "With a partitioner of time, they end before a record that is so much later than their first. -1: never.",
+            "With a time-based partitioner, rotate files before a record that is this much later \
+             than their first. -1: never.",
         ),
         key(ROTATE_SCHEDULE, Long, "-1").doc(
             High,
-            "They end at each multiple of this time after midnight, also when no record comes. -1: never.",
+            "Rotate files at each multiple of this interval after midnight, even if no record arrives. -1: never.",
         ),
         key(ROTATE_IDLE, Long, "-1")
-            .doc(Medium, "They end when their partition has had no record for so long. -1: never."),
+            .doc(Medium, "Rotate files when their partition has been idle for this long. -1: never."),
         key(ROTATE_ON_CHANGE, Boolean, "true")
-            .doc(Low, "With rotate.interval.ms, they also end before a record of another folder."),
+            .doc(Low, "With rotate.interval.ms, also rotate files before a record for another directory."),
         key(MAX_OPEN_FILES, Int, "-1")
-            .doc(Low, "They end before a record that would open more folders than this. -1: 1000."),
+            .doc(Low, "Rotate files before a record that would open more directories than this. -1: 1000."),
         key(COMPATIBILITY, Text, "NONE").doc(
             High,
-            "NONE: each change of the schema ends the files. BACKWARD, FULL: an older version is projected to that of the file. \
-             FORWARD: a newer one is.",
+            "NONE: each schema change rotates the files. BACKWARD, FULL: an older version is \
+             projected to the file's schema. FORWARD: a newer one is.",
         ),
     ]
 }
@@ -66,16 +67,17 @@ fn folders() -> [ConfigKey; 8] {
     [
         key(PARTITIONER, Class, "io.confluent.connect.storage.partitioner.DefaultPartitioner").doc(
             High,
-            "What names the folders: DefaultPartitioner, FieldPartitioner, TimeBasedPartitioner, DailyPartitioner or HourlyPartitioner.",
+            "The partitioner that names the directories: DefaultPartitioner, FieldPartitioner, \
+             TimeBasedPartitioner, DailyPartitioner or HourlyPartitioner.",
         ),
-        key(FIELDS, List, "").doc(Medium, "The fields of FieldPartitioner. Dots lead into nested ones."),
-        key(DURATION, Long, "-1").doc(Medium, "The time that one folder of TimeBasedPartitioner covers."),
+        key(FIELDS, List, "").doc(Medium, "The fields of FieldPartitioner. Use dots for nested fields."),
+        key(DURATION, Long, "-1").doc(Medium, "The time span of one TimeBasedPartitioner directory."),
         key(PATH_FORMAT, Text, "").doc(
             Medium,
-            "The folders of TimeBasedPartitioner as a pattern of Joda-Time, such as 'year'=YYYY/'month'=MM.",
+            "The directories of TimeBasedPartitioner as a Joda-Time pattern, such as 'year'=YYYY/'month'=MM.",
         ),
         key(LOCALE, Text, "").doc(Low, "It must be English if path.format has names of months or days."),
-        key(TIMEZONE, Text, "UTC").doc(Medium, "The zone of folders and of the schedule: Europe/Prague, +02:00."),
+        key(TIMEZONE, Text, "UTC").doc(Medium, "The time zone for directory names and scheduled rotation: Europe/Prague, +02:00."),
         key(EXTRACTOR, Text, "Wallclock").doc(Medium, "A record's time: Wallclock, Record or RecordField."),
         key(TIMESTAMP_FIELD, Text, "timestamp")
             .doc(Medium, "The field of RecordField: a timestamp, a date, milliseconds, or text by ISO 8601."),
@@ -92,16 +94,17 @@ fn names() -> [ConfigKey; 4] {
             .ok_or("it must be 1 to 8 bytes without digits and slashes".to_owned())
     };
     [
-        key(TOPICS_DIR, Text, "topics").doc(High, "The folder that has a folder for each topic."),
+        key(TOPICS_DIR, Text, "topics")
+            .doc(High, "The top-level directory, with one subdirectory per topic."),
         key("directory.delim", Text, "/")
             .check(Validator::OneOf(&["/"]))
-            .doc(Low, "What stands between folders. Only / is supported."),
+            .doc(Low, "The directory delimiter. Only / is supported."),
         key(FILE_DELIMITER, Text, "+").check(Validator::Custom(delimiter)).doc(
             Low,
-            "What stands between the topic, the partition and the offset in a file's name.",
+            "The delimiter between the topic, the partition and the offset in a file name.",
         ),
         key(OFFSET_WIDTH, Int, "10")
             .check(Validator::Range { min: Some(0), max: Some(32) })
-            .doc(Low, "Offsets in names are filled with zeros to this width."),
+            .doc(Low, "Offsets in file names are zero-padded to this width."),
     ]
 }

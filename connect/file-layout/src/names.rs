@@ -103,10 +103,10 @@ pub fn unescape(part: &str) -> String {
 pub(crate) fn folder(text: &str) -> Result<String, &'static str> {
     let parts: Vec<&str> = text.split('/').filter(|part| !part.is_empty()).collect();
     if parts.iter().any(|part| matches!(*part, "." | "..")) {
-        return Err("no part of a folder may be . or ..");
+        return Err("no part of a directory may be . or ..");
     }
     if text.contains(|c: char| c.is_ascii_control()) {
-        return Err("a folder may have no control character");
+        return Err("a directory may have no control character");
     }
     Ok(parts.join("/"))
 }

@@ -57,7 +57,7 @@ pub(crate) fn reserve(count: usize, each: Duration) -> Result<(), FormatError> {
         }
         _ => {
             STATE.set(State::Over);
-            return Err(FormatError::data("the time is over"));
+            return Err(FormatError::data("the deadline has passed"));
         }
     }
     Ok(())

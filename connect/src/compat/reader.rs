@@ -13,7 +13,7 @@ use crate::connectors::file::text_reader::{self, TextReader};
 pub enum ReadError {
     #[error("cannot read {path}: {source}")]
     Io { path: PathBuf, source: io::Error },
-    #[error("{path} is no regular file; name a text file")]
+    #[error("{path} is not a regular file; name a text file")]
     NotAFile { path: PathBuf },
     #[error(
         "the line at byte {position} of {path} is longer than {MAX_LINE_BYTES} bytes; is this a text file?"

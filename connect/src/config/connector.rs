@@ -54,7 +54,8 @@ pub fn sink_def() -> ConfigDef {
             ConfigKey::with_default(TOPICS_REGEX, ConfigType::String, "")
                 .doc(
                     Importance::High,
-                    "A regular expression of Java's: the topics whose whole name matches it are read. In the place of 'topics'.",
+                    "A Java regular expression. Topics whose whole name matches are consumed. An \
+                     alternative to 'topics'.",
                 )
                 .show(COMMON, 4, Width::Long, "Topics regex"),
         )

@@ -86,7 +86,7 @@ fn from_json(path: &Path, text: &str) -> Result<(ConfigFile, Option<TargetState>
         if let Some(name) = request.remove(NAME)
             && *object.entry(NAME).or_insert(name.clone()) != name
         {
-            problems.push(ConfigProblem::invalid(NAME, "the name in \"config\" is another one"));
+            problems.push(ConfigProblem::invalid(NAME, "it differs from the name in \"config\""));
         }
         if let Some(state) = request.get(INITIAL_STATE) {
             initial_state = state.as_str().and_then(TargetState::parse_initial);

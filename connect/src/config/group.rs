@@ -59,14 +59,14 @@ pub(super) fn group_def() -> ConfigDef {
         ))
         .define(ConfigKey::optional(INSTANCE_NAME, ConfigType::String).doc(
             Importance::Low,
-            "By what the group knows the worker after a restart; without it, by its host and address. No two running \
-             workers may have the same.",
+            "The name that identifies the worker in its group across restarts; by default its \
+             host and address. It must be unique among running workers.",
         ))
         .define(millis(
             KEY_TTL_MS,
             "3600000",
             0,
-            "How long workers sign their requests to each other with one key, in milliseconds; 0 is for ever.",
+            "The lifetime of the key that signs requests between workers, in milliseconds; 0 disables rotation.",
         ))
 }
 

@@ -63,15 +63,15 @@ pub fn worker_def() -> ConfigDef {
         )
         .define(ConfigKey::with_default(TOPIC_CREATION, ConfigType::Boolean, "true").doc(
             Importance::Low,
-            "Whether sources with topic.creation.default.* make their topics.",
+            "Whether sources with topic.creation.default.* create their topics.",
         ))
         .define(ConfigKey::with_default(TOPIC_TRACKING, ConfigType::Boolean, "true").doc(
             Importance::Low,
-            "Whether the topics that each connector uses are remembered.",
+            "Whether to track the topics that each connector uses.",
         ))
         .define(ConfigKey::with_default(TOPIC_RESET, ConfigType::Boolean, "true").doc(
             Importance::Low,
-            "Whether a request may make the worker forget them.",
+            "Whether a request may reset the tracked topics.",
         ))
         .define(ConfigKey::with_default(PROVIDERS, ConfigType::List, "").doc(
             Importance::Low,
@@ -87,11 +87,13 @@ fn rest_def() -> ConfigDef {
     ConfigDef::new()
         .define(ConfigKey::optional(http_login::AUTHENTICATION, ConfigType::String).doc(
             Importance::High,
-            "With cluster, the REST API has TLS, takes the cluster's logins, and follows its ACLs. With optional, requests without TLS may also do everything. Without this key or with none, it is open.",
+            "With cluster, the REST API uses TLS, authenticates the cluster's users, and \
+             enforces its ACLs. With optional, requests without TLS also have full access. If \
+             unset or none, the API is open.",
         ))
         .define(ConfigKey::with_default(FILES_OUTSIDE, ConfigType::Boolean, "false").doc(
             Importance::Medium,
-            "Whether connectors that are made over REST may name files outside the worker's folder for files.",
+            "Whether connectors created over REST may use files outside the worker's files directory.",
         ))
         .define(
             ConfigKey::with_default(VALIDATION_TIMEOUT_MS, ConfigType::Int, "30000")

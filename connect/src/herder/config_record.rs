@@ -51,7 +51,7 @@ impl ConfigRecord {
         let json: Option<Json> = match value {
             None => None,
             Some(bytes) => {
-                Some(serde_json::from_slice(bytes).map_err(|_| wrong("its value is no JSON"))?)
+                Some(serde_json::from_slice(bytes).map_err(|_| wrong("its value is not JSON"))?)
             }
         };
         let record = if let Some(name) = key.strip_prefix(TARGET_STATE) {
@@ -143,7 +143,7 @@ fn properties(json: &Json) -> Result<Config, &'static str> {
         .filter(|(_, value)| !value.is_null())
         .map(|(key, value)| match value {
             Json::String(value) => Ok((key.clone(), value.clone())),
-            _ => Err("a property is no string"),
+            _ => Err("a property is not a string"),
         })
         .collect()
 }

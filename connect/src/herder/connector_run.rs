@@ -47,7 +47,7 @@ pub fn run_connector(
         let ended = tokio::select! {
             ended = run.live() => ended,
             () = overdue(&run.stop, graceful) => {
-                tracing::warn!(connector = name, "the connector did not stop in time and was left behind");
+                tracing::warn!(connector = name, "the connector did not stop in time and was abandoned");
                 Ok(())
             }
         };

@@ -134,7 +134,7 @@ impl Herder {
         let changed = old.as_ref().is_none_or(|old| *old.config != config);
         if changed {
             for key in self.unknown_keys(&config) {
-                tracing::warn!(connector = name, key, "nothing reads this configuration key");
+                tracing::warn!(connector = name, key, "unused configuration key");
             }
             let mut records = Vec::new();
             if let (None, Some(state)) = (&old, initial) {

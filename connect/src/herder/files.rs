@@ -37,8 +37,9 @@ impl FilesDir {
             .map(|(key, path)| ConfigProblem {
                 key: key.to_owned(),
                 message: format!(
-                    "Invalid value {path} for configuration {key}: it is outside the worker's folder for files; name a \
-                     file in it, or let the worker's setting files.outside.allowed be true"
+                    "Invalid value {path} for configuration {key}: it is outside the worker's \
+                     files directory; use a file in it, or set files.outside.allowed=true on the \
+                     worker"
                 ),
             })
             .collect()

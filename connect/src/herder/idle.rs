@@ -42,7 +42,7 @@ impl Started {
             .and_then(|answer| answer.get("busy"))
         {
             Some(busy) => busy.as_str().map(str::to_owned),
-            None => Some(format!("the worker {worker} does not say how far task {id} has come")),
+            None => Some(format!("the worker {worker} does not report the progress of task {id}")),
         }
     }
 }

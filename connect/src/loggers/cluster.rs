@@ -50,8 +50,8 @@ impl Follower {
             let level = value.as_ref().and_then(|value| Level::parse(value["level"].as_str()?));
             match level.map(|level| super::set(name, level)) {
                 Some(Ok(changed)) => tracing::info!(name, ?changed, "set log levels"),
-                Some(Err(error)) => tracing::warn!(name, %error, "passing over a log level"),
-                None => tracing::warn!(name, "passing over a log level that is none"),
+                Some(Err(error)) => tracing::warn!(name, %error, "skipping a log level"),
+                None => tracing::warn!(name, "skipping an invalid log level"),
             }
         }
         true

@@ -51,7 +51,7 @@ pub enum LoggersError {
     )]
     NotOurs,
     #[error(
-        "{MAX_SET} loggers have levels of their own already; set the level of a logger above them, such as root, first"
+        "{MAX_SET} loggers already have explicit levels; set the level of a parent logger, such as root, first"
     )]
     TooMany,
     #[error("failed to change the log levels: {0}")]

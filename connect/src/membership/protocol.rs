@@ -61,7 +61,7 @@ impl Shared {
         match self.update(|member, now| member.assigned(synced, now)) {
             Ok(()) => Admission::Admitted,
             Err(error) => {
-                Admission::Refused(format!("its leader's answer cannot be read: {error}"))
+                Admission::Refused(format!("its leader's response cannot be read: {error}"))
             }
         }
     }

@@ -40,6 +40,6 @@ impl ConfigProvider for Env {
             )));
         }
         let text = std::env::var_os(name).map(std::ffi::OsString::into_string).transpose();
-        text.map_err(|_| DataError::new("the variable is no text in UTF-8"))
+        text.map_err(|_| DataError::new("the variable is not UTF-8 text"))
     }
 }

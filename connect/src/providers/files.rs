@@ -24,7 +24,7 @@ impl ConfigProviderPlugin for Layout {
     fn config_def(&self) -> ConfigDef {
         ConfigDef::new().define(ConfigKey::with_default(ALLOWED_PATHS, ConfigType::List, "").doc(
             Importance::High,
-            "The files and folders that may be read, as absolute paths. Empty: all.",
+            "The files and directories that may be read, as absolute paths. Empty: all.",
         ))
     }
 
@@ -57,11 +57,11 @@ impl ConfigProvider for Files {
                 Ok(pairs.map_err(|error| DataError::new(error.to_string()))?.remove(key))
             }
             Layout::Directory if Path::new(key).file_name() != Some(key.as_ref()) => {
-                Err(DataError::new("the key must be the name of a file, without a folder"))
+                Err(DataError::new("the key must be the name of a file, without a directory"))
             }
             Layout::Directory => String::from_utf8(self.read(&Path::new(path).join(key))?)
                 .map(Some)
-                .map_err(|_| DataError::new("the file is no text in UTF-8")),
+                .map_err(|_| DataError::new("the file is not UTF-8 text")),
         }
     }
 }
@@ -76,7 +76,7 @@ impl Files {
         })?;
         // Opening a pipe would wait for somebody who writes it.
         if !real.is_file() {
-            return Err(DataError::new("it is no regular file"));
+            return Err(DataError::new("it is not a regular file"));
         }
         let mut content = Vec::new();
         let file = std::fs::File::open(real).map_err(failed)?;

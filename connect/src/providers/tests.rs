@@ -52,7 +52,7 @@ fn values_come_from_where_the_worker_allows() {
         ("${file:~/../closed:a}", "allowed.paths"),
         ("${file:~/link:a}", "allowed.paths"),
         ("${dir:~2:token}", "allowed.paths"),
-        ("${dir:~:../closed}", "without a folder"),
+        ("${dir:~:../closed}", "without a directory"),
         ("${dir:~:large}", "more than"),
     ] {
         assert!(resolve(text).unwrap_err().contains(why), "{text}: {:?}", resolve(text));

@@ -12,7 +12,7 @@ pub(super) fn object(body: &Bytes) -> Result<Map<String, Json>, RestError> {
     match serde_json::from_slice(body) {
         Ok(Json::Object(object)) => Ok(object),
         Ok(_) => Err(RestError::bad_request("the body must be a JSON object")),
-        Err(error) => Err(RestError::bad_request(format!("the body is no JSON: {error}"))),
+        Err(error) => Err(RestError::bad_request(format!("the body is not JSON: {error}"))),
     }
 }
 

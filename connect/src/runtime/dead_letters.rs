@@ -122,7 +122,7 @@ impl DeadLetters {
             return Err(self.lost(error));
         };
         tracing::warn!(topic = %self.topic, %error,
-            "the dead letter topic does not take a record; its letter only says where it is");
+            "the dead letter topic rejected a record; writing only its location");
         let letter = about.into_record(&self.topic, error);
         let delivery = self.producer.send(letter).await.map_err(|e| self.lost(&e))?;
         self.pending.lock().push_back(Pending { delivery, about: None });

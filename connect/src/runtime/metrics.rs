@@ -37,7 +37,7 @@ pub(crate) fn register(
     let held = ConstGauge::new(i64::try_from(settings.tasks.budget.held()).unwrap_or(i64::MAX));
     registry.register_with_unit(
         "task_buffer",
-        "What the tasks hold of tasks.buffer.memory",
+        "Part of tasks.buffer.memory that the tasks hold",
         Unit::Bytes,
         held,
     );

@@ -20,8 +20,8 @@ pub(crate) fn task_def() -> ConfigDef {
             ConfigKey::with_default(EXACTLY_ONCE, ConfigType::String, "disabled")
                 .doc(
                     Importance::High,
-                    "'enabled': source tasks write their records and offsets in transactions. A running group gets there by \
-                     way of 'preparing'.",
+                    "'enabled': source tasks write their records and offsets in transactions. In \
+                     a running group, set 'preparing' first.",
                 )
                 .check(Validator::Custom(|text| one_of_any_case(text, &["disabled", "preparing", "enabled"]))),
         )

@@ -102,7 +102,7 @@ async fn run_watched(
         result = &mut task => result,
         never = stall::watch(&progress, &reporter, settings.tasks.stall_timeout) => match never {},
         () = overdue(&stop, settings.graceful_timeout) => {
-            tracing::warn!(task = %reporter.id, "the task did not stop in time and was cut off");
+            tracing::warn!(task = %reporter.id, "the task did not stop in time and was aborted");
             task.abort();
             task.await
         }

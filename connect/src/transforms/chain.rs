@@ -71,7 +71,7 @@ fn check_aliases(config: &Config, list: &str) -> Option<ConfigProblem> {
         "an alias is empty".to_owned()
     } else {
         let (_, twice) = all.iter().enumerate().find(|(at, alias)| all[..*at].contains(alias))?;
-        format!("the alias {twice} is there twice")
+        format!("the alias {twice} is listed twice")
     };
     Some(ConfigProblem::invalid(list, why))
 }

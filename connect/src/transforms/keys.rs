@@ -51,10 +51,10 @@ pub(super) fn common(list: &str) -> ConfigDef {
     }
     def.define(ConfigKey::optional(PREDICATE, ConfigType::String).doc(
         Importance::Medium,
-        "The alias of a predicate. Only the records that it chooses are transformed.",
+        "The alias of a predicate. Only matching records are transformed.",
     ))
     .define(ConfigKey::with_default(NEGATE, ConfigType::Boolean, "false").doc(
         Importance::Medium,
-        "Whether the records that the predicate does not choose are transformed instead.",
+        "Whether to transform the records that do not match the predicate instead.",
     ))
 }

@@ -10,9 +10,9 @@ pub(crate) fn check(connector: &dyn Connector, config: &Config, max_tasks: u32) 
         assert!(!key.documentation.trim().is_empty(), "the key {} is not explained", key.name);
     }
     let (_, problems) = def.parse(config);
-    assert!(problems.is_empty(), "the test's own configuration is refused: {problems:?}");
+    assert!(problems.is_empty(), "the test's own configuration is rejected: {problems:?}");
     let problems = connector.validate(config);
-    assert!(problems.is_empty(), "the test's own configuration is refused: {problems:?}");
+    assert!(problems.is_empty(), "the test's own configuration is rejected: {problems:?}");
     for key in def.keys().iter().filter(|key| key.default.is_none()) {
         let mut without = config.clone();
         without.remove(&key.name);

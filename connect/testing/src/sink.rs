@@ -145,7 +145,7 @@ async fn start(test: &dyn SinkUnderTest, committed: i64) -> Running {
 async fn put(running: &mut Running, records: Vec<SinkRecord>) {
     let putting = async {
         while let Err(error) = running.task.put(&records).await {
-            assert!(error.is_retriable(), "records are refused: {error}");
+            assert!(error.is_retriable(), "records are rejected: {error}");
             tokio::time::sleep(BACK_OFF).await;
         }
     };

@@ -32,7 +32,9 @@ impl Converter for Registry {
     }
 
     fn fetch<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<(), DataError>> {
-        Box::pin(std::future::ready(self.when_up(DataError::retriable("the registry is away"))))
+        Box::pin(std::future::ready(
+            self.when_up(DataError::retriable("the registry is unavailable")),
+        ))
     }
 }
 
@@ -60,7 +62,7 @@ async fn no_record_is_skipped_while_the_registry_is_away() {
         let config = json!({ "connector.class": class, "file": name, topic: "t", "key.converter": "Registry", "errors.tolerance": "all" });
         platform.create(name, config).await;
         let failed = platform.until_state(name, Some(0), "FAILED").await;
-        assert_eq!(failed["trace"], "trying again: the registry is away");
+        assert_eq!(failed["trace"], "trying again: the registry is unavailable");
     }
     registry.is_up.store(true, Ordering::Relaxed);
     platform.until_lines("out", &["a", "b"]).await;

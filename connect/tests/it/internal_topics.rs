@@ -59,7 +59,7 @@ async fn a_config_topic_with_several_partitions_is_refused() {
     let topic = TopicSpec::internal("connect-configs", 2, 1);
     topic.create(&platform.client().admin()).await.unwrap();
     let worker = Worker::start(platform.worker_config()).await.unwrap();
-    crate::support::eventually("the worker says why it does not start", || async {
+    crate::support::eventually("the worker reports why it does not start", || async {
         match worker.herder().connectors() {
             Err(why) if why.to_string().contains("must have a single partition") => Ok(()),
             other => Err(format!("{other:?}")),

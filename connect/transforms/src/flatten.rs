@@ -31,7 +31,7 @@ struct Parent<'a> {
 
 impl Configured for Flatten {
     fn def() -> ConfigDef {
-        let doc = "What stands between the name of a field and that of a field in it.";
+        let doc = "The delimiter between the names of a field and its nested field.";
         ConfigDef::new().define(keys::text_or(DELIMITER, ".", doc))
     }
 
@@ -72,7 +72,7 @@ impl Flatten {
 
     fn pairs(&self, map: Map, outer: &str, depth: usize, flat: &mut Map) -> Result<(), DataError> {
         for (key, value) in map.0 {
-            let name = maps::name(&key).ok_or_else(|| DataError::new("a key is no string"))?;
+            let name = maps::name(&key).ok_or_else(|| DataError::new("a key is not a string"))?;
             let name = self.join(outer, name, depth)?;
             match value {
                 Value::Map(pairs) => self.pairs(Map(pairs), &name, depth + 1, flat)?,

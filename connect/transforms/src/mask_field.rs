@@ -26,8 +26,7 @@ pub(crate) struct MaskField {
 
 impl Configured for MaskField {
     fn def() -> ConfigDef {
-        let doc =
-            "What strings and numbers become. Without it: 0, false, the empty string, and so on.";
+        let doc = "The replacement for strings and numbers. By default: 0, false, the empty string, and so on.";
         ConfigDef::new()
             .define(keys::names(FIELDS, "The fields to mask."))
             .define(keys::optional_text(REPLACEMENT, doc).check(Validator::NonEmpty))

@@ -58,7 +58,7 @@ pub(crate) struct TopicNameMatches {
 
 impl Configured for TopicNameMatches {
     fn def() -> ConfigDef {
-        let doc = "A regular expression of Java's that the whole name of the topic must match.";
+        let doc = "A Java regular expression that the whole topic name must match.";
         ConfigDef::new().define(keys::text(PATTERN, doc).check(keys::REGEX))
     }
 

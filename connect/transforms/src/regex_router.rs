@@ -23,7 +23,7 @@ pub(crate) struct RegexRouter {
 
 impl Configured for RegexRouter {
     fn def() -> ConfigDef {
-        let doc = "A regular expression of Java's. A topic whose whole name matches it is renamed.";
+        let doc = "A Java regular expression. A topic whose whole name matches it is renamed.";
         ConfigDef::new()
             .define(keys::text(REGEX, doc).check(keys::REGEX))
             .define(keys::text(REPLACEMENT, "The new name; $1 and ${name} stand for groups."))

@@ -14,7 +14,14 @@ macro_rules! cluster {
             derive = "PartialEq",
             shortname = "vcl",
             category = "vltava",
-            doc = "A Kafka-compatible cluster: brokers with their volumes, configuration and addresses. Deleting it stops the brokers and keeps their volumes; a Cluster of the same name takes them up again. A new value of the annotation `vltava.dev/restart` restarts the brokers, one at a time, when they say that it is safe: `kubectl annotate clusters.vltava.dev demo --overwrite vltava.dev/restart=\"$(date)\"`. So does `kubectl rollout restart` of their StatefulSets, while the operator runs. The annotation `vltava.dev/keep-features` leaves the levels of features as they are after an upgrade, so that the older image can be started again.",
+            doc = "A Kafka-compatible cluster: brokers with their volumes, configuration and \
+             addresses. Deleting it stops the brokers and retains their volumes; a Cluster of \
+             the same name reuses them. Changing the annotation `vltava.dev/restart` restarts \
+             the brokers one at a time, when it is safe: `kubectl annotate clusters.vltava.dev \
+             demo --overwrite vltava.dev/restart=\"$(date)\"`. So does `kubectl rollout restart` \
+             of their StatefulSets, while the operator runs. The annotation \
+             `vltava.dev/keep-features` keeps feature levels unchanged after an upgrade, so that \
+             you can downgrade to the older image.",
             scale(
                 spec_replicas_path = ".spec.brokers.replicas",
                 status_replicas_path = ".status.replicas",
@@ -24,19 +31,19 @@ macro_rules! cluster {
                 name = "Ready",
                 type_ = "string",
                 json_path = ".status.conditions[?(@.type==\"Ready\")].status",
-                description = "Whether every broker serves as the spec asks."
+                description = "Whether all brokers are ready and match the spec."
             ),
             printcolumn(
                 name = "Status",
                 type_ = "string",
                 json_path = ".status.conditions[?(@.type==\"Ready\")].reason",
-                description = "Why, in a word."
+                description = "Reason of the Ready condition."
             ),
             printcolumn(
                 name = "Brokers",
                 type_ = "integer",
                 json_path = ".spec.brokers.replicas",
-                description = "Brokers that the spec asks for."
+                description = "Desired number of brokers."
             ),
             printcolumn(
                 name = "Up",
@@ -60,18 +67,18 @@ macro_rules! cluster {
                 name = "Age",
                 type_ = "date",
                 json_path = ".metadata.creationTimestamp",
-                description = "Since the object was created."
+                description = "Time since the object was created."
             ),
             printcolumn(
                 name = "Message",
                 type_ = "string",
                 json_path = ".status.conditions[?(@.type==\"Ready\")].message",
-                description = "Why, for people."
+                description = "Message of the Ready condition."
             )
         )]
         #[kube(validation = crate::rules::workload_name("Cluster"))]
         #[kube(validation = crate::rules::fixed_storage_class("brokers.storage"))]
-        #[kube(validation = kube::core::Rule::new("size(self.metadata.name) <= 40").message("the name of a Cluster has at most 40 characters: the names of its pods and volumes grow from it"))]
+        #[kube(validation = kube::core::Rule::new("size(self.metadata.name) <= 40").message("the name of a Cluster has at most 40 characters: the names of its pods and volumes are derived from it"))]
         $($spec)*
     };
 }

@@ -24,13 +24,13 @@ macro_rules! connect {
                 name = "Ready",
                 type_ = "string",
                 json_path = ".status.conditions[?(@.type==\"Ready\")].status",
-                description = "Whether every worker serves as the spec asks."
+                description = "Whether all workers are ready and match the spec."
             ),
             printcolumn(
                 name = "Status",
                 type_ = "string",
                 json_path = ".status.conditions[?(@.type==\"Ready\")].reason",
-                description = "Why, in a word."
+                description = "Reason of the Ready condition."
             ),
             printcolumn(
                 name = "Cluster",
@@ -42,7 +42,7 @@ macro_rules! connect {
                 name = "Workers",
                 type_ = "integer",
                 json_path = ".spec.replicas",
-                description = "Workers that the spec asks for."
+                description = "Desired number of workers."
             ),
             printcolumn(
                 name = "Up",
@@ -61,19 +61,19 @@ macro_rules! connect {
                 name = "Age",
                 type_ = "date",
                 json_path = ".metadata.creationTimestamp",
-                description = "Since the object was created."
+                description = "Time since the object was created."
             ),
             printcolumn(
                 name = "Message",
                 type_ = "string",
                 json_path = ".status.conditions[?(@.type==\"Ready\")].message",
-                description = "Why, for people."
+                description = "Message of the Ready condition."
             )
         )]
         #[kube(validation = crate::rules::workload_name("Connect"))]
         #[kube(validation = crate::rules::fixed_ref("selector", "clusterRef", "clusterRef cannot be changed once the workers exist: connectors and their offsets live in the cluster; create another Connect instead"))]
         #[kube(validation = crate::rules::fixed_storage_class("storage"))]
-        #[kube(validation = kube::core::Rule::new("size(self.metadata.name) <= 40").message("the name of a Connect has at most 40 characters: the names of its pods and volumes grow from it"))]
+        #[kube(validation = kube::core::Rule::new("size(self.metadata.name) <= 40").message("the name of a Connect has at most 40 characters: the names of its pods and volumes are derived from it"))]
         $($spec)*
     };
 }

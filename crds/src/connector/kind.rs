@@ -14,25 +14,27 @@ macro_rules! connector {
             derive = "PartialEq",
             shortname = "vctr",
             category = "vltava",
-            doc = "A connector that a Connect runs, or that has workers of its own. Deleting it deletes the connector from the workers, or stops its own; a source's offsets stay.",
+            doc = "A connector that runs on a Connect or on dedicated workers. Deleting it removes the \
+             connector from the Connect, or stops its dedicated workers. A source's offsets are \
+             retained.",
             scale(spec_replicas_path = ".spec.tasksMax", status_replicas_path = ".status.taskCount"),
             printcolumn(
                 name = "Ready",
                 type_ = "string",
                 json_path = ".status.conditions[?(@.type==\"Ready\")].status",
-                description = "Whether the connector and its tasks run as the spec asks."
+                description = "Whether the connector and its tasks match the spec."
             ),
             printcolumn(
                 name = "Status",
                 type_ = "string",
                 json_path = ".status.conditions[?(@.type==\"Ready\")].reason",
-                description = "Why, in a word."
+                description = "Reason of the Ready condition."
             ),
             printcolumn(
                 name = "Connect",
                 type_ = "string",
                 json_path = ".spec.connectRef.name",
-                description = "Connect that runs it, unless it has workers of its own."
+                description = "Connect that runs it, unless it has dedicated workers."
             ),
             printcolumn(
                 name = "State",
@@ -44,7 +46,7 @@ macro_rules! connector {
                 name = "Tasks",
                 type_ = "string",
                 json_path = ".status.tasksRunning",
-                description = "Running tasks of all."
+                description = "Running and total tasks."
             ),
             printcolumn(
                 name = "Class",
@@ -57,13 +59,13 @@ macro_rules! connector {
                 name = "Age",
                 type_ = "date",
                 json_path = ".metadata.creationTimestamp",
-                description = "Since the object was created."
+                description = "Time since the object was created."
             ),
             printcolumn(
                 name = "Message",
                 type_ = "string",
                 json_path = ".status.conditions[?(@.type==\"Ready\")].message",
-                description = "Why, for people."
+                description = "Message of the Ready condition."
             )
         )]
         #[kube(validation = crate::connector::rules::one_place())]

@@ -13,7 +13,7 @@ pub(crate) fn one_place() -> Rule {
 /// Also before the connector exists, since its workers may.
 pub(crate) fn same_kind_of_place() -> Rule {
     Rule::new("has(self.spec.workers) == has(oldSelf.spec.workers)").field_path(".spec.workers").message(
-        "workers cannot be added or taken away: offsets live with the workers; create another Connector instead",
+        "workers cannot be added or removed: offsets live with the workers; create another Connector instead",
     )
 }
 
@@ -42,15 +42,16 @@ pub(crate) fn same_class() -> Rule {
 
 pub(crate) fn name_of_a_service() -> Rule {
     Rule::new(format!("!has(self.spec.workers) || {IS_WORKLOAD_NAME}")).message(
-        "the name of a Connector with workers has lower case letters, digits and '-' only, and begins with a letter: the names of its \
-         Services and pods grow from it",
+        "the name of a Connector with workers has lower case letters, digits and '-' only, and \
+         begins with a letter: the names of its Services and pods are derived from it",
     )
 }
 
 /// With `-workers` behind it, it is the name of a Connect, which has at most 40.
 pub(crate) fn short_name() -> Rule {
     Rule::new("!has(self.spec.workers) || size(self.metadata.name) <= 32").message(
-        "the name of a Connector with workers has at most 32 characters: the names of its pods and volumes grow from it",
+        "the name of a Connector with workers has at most 32 characters: the names of its pods \
+         and volumes are derived from it",
     )
 }
 

@@ -24,13 +24,13 @@ macro_rules! streams_app {
                 name = "Ready",
                 type_ = "string",
                 json_path = ".status.conditions[?(@.type==\"Ready\")].status",
-                description = "Whether every worker runs what the spec asks."
+                description = "Whether all workers are running the current spec."
             ),
             printcolumn(
                 name = "Status",
                 type_ = "string",
                 json_path = ".status.conditions[?(@.type==\"Ready\")].reason",
-                description = "Why, in a word."
+                description = "Reason of the Ready condition."
             ),
             printcolumn(
                 name = "Cluster",
@@ -42,7 +42,7 @@ macro_rules! streams_app {
                 name = "Workers",
                 type_ = "integer",
                 json_path = ".spec.replicas",
-                description = "Workers that the spec asks for."
+                description = "Desired number of workers."
             ),
             printcolumn(
                 name = "Up",
@@ -60,20 +60,21 @@ macro_rules! streams_app {
                 name = "Age",
                 type_ = "date",
                 json_path = ".metadata.creationTimestamp",
-                description = "Since the object was created."
+                description = "Time since the object was created."
             ),
             printcolumn(
                 name = "Message",
                 type_ = "string",
                 json_path = ".status.conditions[?(@.type==\"Ready\")].message",
-                description = "Why, for people."
+                description = "Message of the Ready condition."
             )
         )]
         #[kube(validation = crate::rules::workload_name("StreamsApp"))]
         #[kube(validation = crate::rules::fixed_ref("selector", "clusterRef", "clusterRef cannot be changed once the workers exist: offsets and state live in the cluster; create another StreamsApp instead"))]
         #[kube(validation = crate::rules::fixed_text("selector", "applicationId", "applicationId cannot be changed once the workers exist: offsets and state belong to it; create another StreamsApp instead"))]
         #[kube(validation = crate::rules::fixed_storage_class("storage"))]
-        #[kube(validation = kube::core::Rule::new("size(self.metadata.name) <= 40").message("the name of a StreamsApp has at most 40 characters: the names of its pods and volumes grow from it"))]
+        #[kube(validation = kube::core::Rule::new("size(self.metadata.name) <= 40").message("the name of a StreamsApp has at most 40 characters: the names of its pods and volumes \
+         are derived from it"))]
         $($spec)*
 
         impl StreamsApp {

@@ -19,8 +19,9 @@ pub const USER_INFO_VARIABLE: &str = "VLTAVA_SCHEMA_REGISTRY_USER_INFO";
 super::kind::streams_app! {
     /// What the application should be.
     #[derive(KubeSchema)]
-    #[x_kube(validation = Rule::new("has(self.image) && (!has(self.pipelines) || size(self.pipelines) == 0) || has(self.sources) && size(self.sources) > 0 || has(self.tables) && size(self.tables) > 0").message("an application reads something: give it sources or tables"))]
-    #[x_kube(validation = Rule::new("has(self.pipelines) && size(self.pipelines) > 0 || has(self.image) && !has(self.sources) && !has(self.tables) && !has(self.processing) && !has(self.tests)").message("an application has pipelines, or else an image with a topology of its own and no sources, tables, processing or tests"))]
+    #[x_kube(validation = Rule::new("has(self.image) && (!has(self.pipelines) || size(self.pipelines) == 0) || has(self.sources) && size(self.sources) > 0 || has(self.tables) && size(self.tables) > 0").message("an application needs input: give it sources or tables"))]
+    #[x_kube(validation = Rule::new("has(self.pipelines) && size(self.pipelines) > 0 || has(self.image) && !has(self.sources) && !has(self.tables) && !has(self.processing) && !has(self.tests)").message("an application has pipelines, or else an image with a built-in topology and no sources, \
+     tables, processing or tests"))]
     #[non_exhaustive]
     pub struct StreamsAppSpec {
         /// Cluster that the application reads and writes.

@@ -17,42 +17,44 @@ macro_rules! user {
             derive = "PartialEq",
             shortname = "vu",
             category = "vltava",
-            doc = "A user of a Cluster: how it proves who it is, what it may do, and how much. A Secret of the same name has all that a client needs. Deleting it revokes its password, rights and quotas.",
+            doc = "A user of a Cluster, with its authentication, ACLs and quotas. A Secret of the same \
+             name holds everything that a client needs. Deleting the User revokes its password, \
+             ACLs and quotas.",
             printcolumn(
                 name = "Ready",
                 type_ = "string",
                 json_path = ".status.conditions[?(@.type==\"Ready\")].status",
-                description = "Whether the user is as the spec asks."
+                description = "Whether the user matches the spec."
             ),
             printcolumn(
                 name = "Status",
                 type_ = "string",
                 json_path = ".status.conditions[?(@.type==\"Ready\")].reason",
-                description = "Why, in a word."
+                description = "Reason of the Ready condition."
             ),
             printcolumn(
                 name = "Cluster",
                 type_ = "string",
                 json_path = ".spec.clusterRef.name",
-                description = "Cluster that knows the user."
+                description = "Cluster that the user belongs to."
             ),
             printcolumn(
                 name = "Authentication",
                 type_ = "string",
                 json_path = ".spec.authentication.type",
-                description = "How the user proves who it is."
+                description = "Authentication type."
             ),
             printcolumn(
                 name = "Age",
                 type_ = "date",
                 json_path = ".metadata.creationTimestamp",
-                description = "Since the object was created."
+                description = "Time since the object was created."
             ),
             printcolumn(
                 name = "Message",
                 type_ = "string",
                 json_path = ".status.conditions[?(@.type==\"Ready\")].message",
-                description = "Why, for people."
+                description = "Message of the Ready condition."
             )
         )]
         #[kube(validation = crate::rules::fixed_ref("principal", "clusterRef", crate::user::kind::FIXED_CLUSTER))]

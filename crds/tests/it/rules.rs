@@ -151,8 +151,8 @@ fn a_connector_has_a_connect_or_workers_and_keeps_to_that() {
         (connector("a", json!({"connectRef": connect, "workers": workers})), None, "either"),
         (own("1.a"), None, "begins with a letter"),
         (own(&"a".repeat(33)), None, "at most 32"),
-        (own("a"), Some(shared("a")), "workers cannot be added or taken away"),
-        (shared("a"), Some(own("a")), "workers cannot be added or taken away"),
+        (own("a"), Some(shared("a")), "workers cannot be added or removed"),
+        (shared("a"), Some(own("a")), "workers cannot be added or removed"),
     ] {
         let messages = broken(&object, old.as_ref());
         assert!(messages.len() == 1 && messages[0].contains(text), "{object}: {messages:?}");

@@ -100,7 +100,7 @@ fn runs_a_connector_on_workers_of_its_own(namespace: &Namespace) -> Result<()> {
 
     let shared = r#"--patch={"spec":{"workers":null,"connectRef":{"name":"demo"}}}"#;
     let refusal = namespace.refused(&["patch", "connector/alone", "--type=merge", shared], "")?;
-    ensure!(refusal.contains("workers cannot be added or taken away"), "{refusal}");
+    ensure!(refusal.contains("workers cannot be added or removed"), "{refusal}");
     // The same size in other words, so that neither the pod nor its volume changes.
     let same_size = r#"--patch={"spec":{"storage":{"size":"1024Mi"}}}"#;
     namespace.kubectl(&["patch", "connect/alone-workers", "--type=merge", same_size], "")?;

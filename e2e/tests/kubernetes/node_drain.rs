@@ -125,7 +125,10 @@ fn asked_only(namespace: &Namespace, pod: &str) -> Result<()> {
     ensure!(refused.is_none(), "{refused:?}");
     let marks = namespace
         .kubectl(&["get", "pod", pod, "--output", "jsonpath={.metadata.annotations}"], "")?;
-    ensure!(!marks.contains("vltava.dev/evicting"), "a dry run was taken for an eviction: {marks}");
+    ensure!(
+        !marks.contains("vltava.dev/evicting"),
+        "a dry run was treated as an eviction: {marks}"
+    );
     ensure!(leaders(namespace, pod)? == before, "a dry run moved leaders");
     Ok(())
 }

@@ -65,7 +65,10 @@ fn callers_have_their_own_rights(namespace: &Namespace, url: &str) -> Result<()>
     let topics = format!("{url}/topics");
     for (url, status) in [(topics.replacen("https", "http", 1), "426"), (topics.clone(), "401")] {
         let refusal = ask(&[&url]).err().context("a caller without a login was served")?;
-        ensure!(refusal.to_string().contains(&format!("the answer is {status}")), "{refusal}");
+        ensure!(
+            refusal.to_string().contains(&format!("the server returned {status}")),
+            "{refusal}"
+        );
     }
     let seen = wait::until("the topics", DEADLINE, || ask(&[&as_alice(&topics)]))?;
     ensure!(serde_json::from_str::<Value>(&seen)? == json!(["orders"]), "{seen}");

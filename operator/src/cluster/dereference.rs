@@ -122,7 +122,9 @@ pub(crate) fn leftover(object: &Cluster, live: &Live, now: Timestamp) -> Option<
     if let Some(claim) = live.claims.iter().find(|claim| api::is_deleted(*claim)) {
         // A pod holds it, perhaps on a node that will never say that the pod has ended.
         let text = wait_for(format!("PersistentVolumeClaim {}", claim.name_any()));
-        return Some(format!("{text}; if the node of its pod is gone for good, delete the Node"));
+        return Some(format!(
+            "{text}; if the node of its pod is permanently lost, delete the Node"
+        ));
     }
     let goes = |pod: &&Pod| {
         let deleted = pod.metadata.deletion_timestamp.as_ref();

@@ -81,8 +81,9 @@ pub(super) fn beside_no_old_volume(step: Step, wanted: &Wanted, live: &Live) -> 
     }
     let claims: Vec<_> = others.iter().map(|id| names::volume(&wanted.name, *id)).collect();
     let text = format!(
-        "the cluster cannot begin anew while volumes of its former brokers are there, as their metadata would contradict that of the new \
-         cluster; delete them: kubectl delete pvc {}",
+        "the cluster cannot be recreated while volumes of its former brokers exist, as their \
+         metadata would conflict with that of the new cluster; delete them: kubectl delete pvc \
+         {}",
         claims.join(" ")
     );
     Step::Wait(Verdict::stalled(Reason::ReplaceBlocked, text))

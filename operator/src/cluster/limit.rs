@@ -27,7 +27,7 @@ pub(super) async fn lift(
         return Ok(());
     }
     if let Err(failure) = brokers.order(&Order::Limit(None)).await {
-        tracing::debug!(cluster = wanted.name, %failure, "failed to take away the limit of moves");
+        tracing::debug!(cluster = wanted.name, %failure, "failed to remove the reassignment throttle");
         return Ok(());
     }
     let noted = Noted { limited: false, ..identity.noted.clone() };

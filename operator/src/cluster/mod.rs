@@ -282,7 +282,7 @@ async fn step(
             ctx.fail_points.reach(action.name(), Moment::After);
         }
         if let Some(failure) = plan::spared(&action, &result) {
-            tracing::warn!(cluster = wanted.name, ?action, %failure, "the plan goes on without a step that failed");
+            tracing::warn!(cluster = wanted.name, ?action, %failure, "a step failed; continuing without it");
             answers.learn_spared(&action, failure);
             continue;
         }

@@ -22,7 +22,7 @@ pub(super) fn is_own(wanted: &Wanted, object: &impl Resource) -> bool {
 
 /// What to say of somebody else's object.
 pub(super) fn conflict(kind: &str, name: &str) -> Verdict {
-    let text = format!("the cluster needs a {kind} {name} of its own: give yours another name");
+    let text = format!("the cluster needs to own {kind} {name}: give yours another name");
     Verdict::stalled(Reason::Conflict, text)
 }
 

@@ -79,7 +79,7 @@ fn ready(wanted: &Wanted, registered: &[i32]) -> Verdict {
         return Verdict::working(Reason::EndpointNotReady, text);
     }
     if !wanted.complete {
-        let text = "the first broker has said which cluster it is, and the others can join";
+        let text = "the first broker has reported the cluster id, and the others can join";
         return Verdict::working(Reason::Applying, text);
     }
     Verdict::ready(if all == 1 {

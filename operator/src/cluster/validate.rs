@@ -88,7 +88,7 @@ pub(crate) fn validate(
         return Err(Verdict::stalled(Reason::InvalidSpec, text));
     }
     if let Some(key) = spec.config.keys().find(|k| OPERATOR_KEYS.contains(&k.as_str())) {
-        let text = format!("spec.config may not set {key}: the operator sets it; take it away");
+        let text = format!("spec.config may not set {key}: the operator sets it; remove it");
         return Err(Verdict::stalled(Reason::InvalidSpec, text));
     }
     if let Some(problem) = properties::not_one_line(&spec.config) {
@@ -178,7 +178,7 @@ pub(crate) fn bandwidth(object: &Cluster) -> Result<Option<u64>, String> {
 /// Reads a bandwidth.
 pub(crate) fn bytes_per_second(text: &str) -> Result<u64, String> {
     let read = whole_units(text).filter(|bytes| i64::try_from(*bytes).is_ok());
-    read.ok_or_else(|| format!("is {text}: write bytes a second, such as 50Mi"))
+    read.ok_or_else(|| format!("is {text}: expected bytes per second, such as 50Mi"))
 }
 
 #[cfg(test)]

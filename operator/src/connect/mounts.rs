@@ -27,7 +27,9 @@ pub(crate) struct Mount {
 /// An annotation that is no list of names.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum InvalidNames {
-    #[error("annotation {0}: {1:?} is no name of an object; write names with commas between them")]
+    #[error(
+        "annotation {0}: {1:?} is not a valid object name; use a comma-separated list of names"
+    )]
     Name(&'static str, String),
     #[error("annotation {0} has more than {MAX_NAMES} names")]
     TooMany(&'static str),

@@ -86,7 +86,7 @@ async fn made_over_rest(
     ctx: &Context,
     declared: &BTreeSet<String>,
 ) -> Option<Verdict> {
-    let advice = "list the topics and groups of connectors that are made over REST in spec.access, or write access: {}";
+    let advice = "list the topics and groups of connectors created over REST in spec.access, or write access: {}";
     match live.rest(ctx).connectors(&names::url(&wanted.name, &wanted.namespace)).await {
         Ok(all) => {
             let name = all.keys().find(|name| !declared.contains(*name))?;
@@ -97,7 +97,8 @@ async fn made_over_rest(
         }
         Err(failure) => {
             let text = format!(
-                "the workers begin to log in once they have named their connectors ({failure}); not to wait, {advice}"
+                "the workers begin to log in once they have listed their connectors ({failure}); \
+                 to skip the wait, {advice}"
             );
             Some(Verdict::working(Reason::EndpointNotReady, text))
         }

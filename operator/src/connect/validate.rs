@@ -56,7 +56,7 @@ pub(crate) fn validate(
 ) -> Result<Wanted, Verdict> {
     let spec = &object.spec;
     if let Some(key) = spec.config.keys().find(|k| OPERATOR_KEYS.contains(&k.as_str())) {
-        let text = format!("spec.config may not set {key}: the operator sets it; take it away");
+        let text = format!("spec.config may not set {key}: the operator sets it; remove it");
         return Err(Verdict::stalled(Reason::InvalidSpec, text));
     }
     if let Some(problem) = properties::not_one_line(&spec.config) {
@@ -82,7 +82,7 @@ pub(crate) fn validate(
     let login = live.login.login(live.set.as_ref());
     if let Some(key) = spec.config.keys().find(|key| login.is_some() && undoes_login(key)) {
         let text = format!(
-            "spec.config may not set {key} on a protected cluster: the operator sets it; take it away"
+            "spec.config may not set {key} on a protected cluster: the operator sets it; remove it"
         );
         return Err(Verdict::stalled(Reason::InvalidSpec, text));
     }

@@ -19,7 +19,7 @@ pub(super) fn waits(object: &Connector, found: &Found) -> Option<Verdict> {
     if let Some(problem) = needs.problem(object) {
         return Some(Verdict::stalled(Reason::InvalidSpec, problem));
     }
-    let text = format!("waiting for User {} to get the connector's rights", user.name_any());
+    let text = format!("waiting for User {} to get the connector's ACLs", user.name_any());
     (!worker::has_rights(user, &needs.rights)).then(|| Verdict::working(Reason::Applying, text))
 }
 

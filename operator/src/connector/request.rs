@@ -90,7 +90,7 @@ impl Kind {
             Self::ResetOffsets => Ok(Call::ResetOffsets),
             Self::AlterOffsets => serde_json::from_str(value)
                 .map(Call::AlterOffsets)
-                .map_err(|error| format!("the value is no JSON: {error}")),
+                .map_err(|error| format!("the value is not JSON: {error}")),
         }
     }
 }

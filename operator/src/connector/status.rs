@@ -53,7 +53,7 @@ fn verdict(wanted: &Wanted, info: &ConnectorInfo) -> Verdict {
         )),
         suspended if state == suspended.as_kafka() => Verdict::Ready(
             Reason::ConnectorSuspended,
-            format!("{}, as the spec asks", state.to_lowercase()),
+            format!("{}, as specified", state.to_lowercase()),
         ),
         suspended => {
             starting(&format!("the connector is {state} and will be {}", suspended.as_kafka()))
@@ -204,7 +204,7 @@ mod tests {
         let (verdict, _) = look(ConnectorState::Paused, info);
         assert_eq!(
             verdict,
-            Verdict::Ready(Reason::ConnectorSuspended, "paused, as the spec asks".into())
+            Verdict::Ready(Reason::ConnectorSuspended, "paused, as specified".into())
         );
     }
 }

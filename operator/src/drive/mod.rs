@@ -161,8 +161,8 @@ async fn one<K: Reconciled>(guard: &Guarded<K>, ctx: &Context) -> Result<Action,
             kind = K::KIND,
             namespace,
             name = guard.name_any(),
-            "nothing is done: the operator in namespace {other} looks after the objects of this namespace; uninstall one of the two, or \
-             give them different namespaces to watch"
+            "skipping reconcile: the operator in namespace {other} manages this namespace; \
+             uninstall one of the two, or give them different namespaces to watch"
         );
         return Ok(Action::requeue(ELSEWHERE));
     }
@@ -210,7 +210,7 @@ async fn fail<K: Reconciled>(object: &K, ctx: &Context, uid: &str, failure: &Api
         && let Err(error) = write_failure(object, ctx, &failure.verdict()).await
     {
         // It is one failure and not two, and the next pass says it again.
-        tracing::debug!(kind = K::KIND, name = object.name_any(), %error, "failed to tell of a failure");
+        tracing::debug!(kind = K::KIND, name = object.name_any(), %error, "failed to report a failure");
     }
     Action::requeue(wait)
 }
@@ -315,7 +315,7 @@ async fn refuse<K: Reconciled>(invalid: &InvalidObject, ctx: &Context) -> Result
         namespace,
         name,
         error = invalid.error,
-        "an object does not read as its kind"
+        "cannot deserialize an object"
     );
     let verdict = Verdict::stalled(
         Reason::InvalidSpec,

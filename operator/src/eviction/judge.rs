@@ -39,7 +39,7 @@ impl Judge {
         let Some(eviction) = review::eviction(request) else { return request.allow(&[]) };
         let ruling = self.rule(&eviction).await;
         let (result, text) = match &ruling {
-            Ruling::Allow => ("allowed", "it may go"),
+            Ruling::Allow => ("allowed", "it may be evicted"),
             Ruling::Refuse(text) => ("refused", text.as_str()),
         };
         let (namespace, pod, dry_run) = (&eviction.namespace, &eviction.pod, eviction.dry_run);
@@ -60,7 +60,7 @@ impl Judge {
                 failure.describe()
             )),
             Err(_) => Ruling::Refuse(format!(
-                "nobody said within {} s whether pod {} may stop",
+                "timed out after {} s checking whether pod {} may stop",
                 RULING.as_secs(),
                 eviction.pod
             )),
@@ -112,7 +112,7 @@ impl Judge {
                 Step::Rule(ruling) => return Ok(ruling),
             }
         }
-        Ok(Ruling::Refuse("planning the eviction led nowhere".to_owned()))
+        Ok(Ruling::Refuse("planning the eviction did not converge".to_owned()))
     }
 
     /// The claim of a pod that somebody has deleted, and that Kubernetes keeps for as long as the pod is there.

@@ -47,8 +47,8 @@ pub(crate) fn next(known: &Known) -> Step {
     if let (true, Some(claim)) = (known.managed, &known.deleted_volume) {
         // Also of a pod that does not run.
         let text = format!(
-            "PersistentVolumeClaim {claim} was deleted, and would go with the pod and all records on it; the Cluster's \
-             conditions say what to do"
+            "PersistentVolumeClaim {claim} was deleted, and all records on it would be lost with \
+             the pod; see the Cluster's conditions"
         );
         return refuse(known, &text);
     }
@@ -57,13 +57,16 @@ pub(crate) fn next(known: &Known) -> Step {
         return Step::Rule(Ruling::Allow);
     }
     if let Some(motion) = &known.motion {
-        return refuse(known, &format!("{motion}; it waits until that one is back"));
+        return refuse(known, &format!("{motion}; waiting until that pod is back"));
     }
     let Some(answer) = &known.restart else { return Step::Ask };
     let answer = match answer {
         Ok(answer) => answer,
         Err(failure) => {
-            return refuse(known, &format!("the brokers do not say that it is safe: {failure}"));
+            return refuse(
+                known,
+                &format!("the brokers do not confirm that it is safe: {failure}"),
+            );
         }
     };
     // Leaders move off also while it may not go yet, so that it costs nothing when it may.
@@ -85,7 +88,8 @@ fn refuse(known: &Known, why: &str) -> Step {
 }
 
 fn obstacles(answer: &RestartAnswer) -> String {
-    let why = answer.reasons.first().map_or("the brokers say that it is not safe", |r| &r.message);
+    let why =
+        answer.reasons.first().map_or("the brokers report that it is not safe", |r| &r.message);
     match answer.reasons.len() {
         0 | 1 => why.to_owned(),
         all => format!("{why} (and {} more)", all - 1),
@@ -123,7 +127,7 @@ mod tests {
     fn refusal(known: &Known) -> String {
         match next(known) {
             Step::Rule(Ruling::Refuse(text)) => text,
-            other => panic!("not refused: {other:?}"),
+            other => panic!("not rejected: {other:?}"),
         }
     }
 

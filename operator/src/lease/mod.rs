@@ -104,7 +104,7 @@ impl Candidate {
         if self.leads
             && let Err(error) = self.release().await
         {
-            tracing::warn!(%error, "failed to give the lease back");
+            tracing::warn!(%error, "failed to release the lease");
         }
     }
 

@@ -19,7 +19,7 @@ const END: &str = "-----END CERTIFICATE-----\n";
 
 /// A certificate could not be made.
 #[derive(Debug, thiserror::Error)]
-#[error("failed to make a certificate for {host}")]
+#[error("failed to create a certificate for {host}")]
 pub(crate) struct CertificateError {
     host: String,
     #[source]

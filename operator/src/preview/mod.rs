@@ -32,8 +32,8 @@ impl Previewer {
         let warnings = match foreseen.await {
             Ok(warnings) => warnings,
             Err(failure) => {
-                tracing::warn!(cluster = request.name, %failure, "an edit could not be foreseen");
-                vec![format!("what this changes is not known: {}", failure.describe())]
+                tracing::warn!(cluster = request.name, %failure, "failed to preview a change");
+                vec![format!("cannot preview this change: {}", failure.describe())]
             }
         };
         request.allow(&warnings)

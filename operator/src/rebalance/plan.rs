@@ -9,7 +9,7 @@ use crate::verdict::Verdict;
 
 /// Moves that the status lists.
 const MAX_LISTED: usize = 20;
-const ALL_MADE: &str = "all moves are made";
+const ALL_MADE: &str = "all moves are complete";
 
 /// What is there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +50,7 @@ pub(crate) fn next(situation: &Situation) -> Step {
             Step::Rest
         }
         true if situation.scales => {
-            let text = "waiting until the Cluster's brokers have come or gone";
+            let text = "waiting until the Cluster has finished scaling";
             Step::Wait(Verdict::working(Reason::ClusterNotReady, text))
         }
         true if executing && !situation.owes_note => Step::Move,
@@ -93,11 +93,8 @@ pub(crate) fn proposed(
     };
     let notes: String = proposal.notes.iter().map(|note| format!("; {note}")).collect();
     let verdict = if proposal.moves == 0 {
-        let text = if answer.blocked.is_empty() {
-            "the brokers hold equal shares"
-        } else {
-            "nothing can move"
-        };
+        let text =
+            if answer.blocked.is_empty() { "the brokers are balanced" } else { "nothing can move" };
         Verdict::Ready(Reason::ProposalReady, format!("{text}{notes}"))
     } else {
         let text = format!(
@@ -157,7 +154,7 @@ pub(crate) fn moved(
         return match moves.blocked.first() {
             None => (status, Verdict::ready(ALL_MADE)),
             Some(first) => {
-                let text = format!("{ALL_MADE} but some: {}", blocked(first));
+                let text = format!("{ALL_MADE} except blocked ones: {}", blocked(first));
                 (status, Verdict::ready(text))
             }
         };
@@ -168,12 +165,12 @@ pub(crate) fn moved(
         bytes_left: count(moves.bytes_left),
     };
     let text = format!(
-        "{} partitions left, {} of them on their way, {} to copy{}",
+        "{} partitions left, {} of them in progress, {} to copy{}",
         moves.left,
         moves.moving,
         bytes(progress.bytes_left),
         limit.map_or_else(String::new, |limit| {
-            format!(", at most {} a second and broker", bytes(count(limit)))
+            format!(", at most {} per second per broker", bytes(count(limit)))
         })
     );
     let verdict = Verdict::working(Reason::Rebalancing, text);

@@ -321,7 +321,7 @@ async fn a_limit_may_come_and_change_while_it_moves() {
     assert_eq!(run.status.limit_before.map(|before| before.bytes_per_second), Some(None));
     let verdict = run.pass(false).await;
     assert_eq!(run.world().limit, Some(50));
-    assert!(verdict.message().contains("at most 50 bytes a second"), "{verdict:?}");
+    assert!(verdict.message().contains("at most 50 bytes per second"), "{verdict:?}");
     run.limits.bandwidth = Some(60);
     run.pass(false).await;
     assert_eq!(run.world().limit, Some(60));
@@ -363,17 +363,17 @@ fn its_own_bandwidth_goes_before_the_clusters_and_what_does_not_read_is_told() {
     assert_eq!(of(None, "10Mi"), Ok((Some(10 << 20), false)));
     for (own, clusters) in [(Some("fast"), "10Mi"), (None, "fast")] {
         let message = of(own, clusters).unwrap_err();
-        assert!(message.contains("is fast: write bytes a second, such as 50Mi"), "{message}");
+        assert!(message.contains("is fast: expected bytes per second, such as 50Mi"), "{message}");
     }
     assert_eq!(limits(&rebalance(None), None).unwrap().bandwidth, None);
 }
 
 #[test]
 fn a_completed_one_goes_on_naming_what_could_not_move() {
-    let full = crate::safety::Obstacle { message: "no room".to_owned(), ..Default::default() };
+    let full = crate::safety::Obstacle { message: "disk full".to_owned(), ..Default::default() };
     let moves = MovesAnswer { planned: 0, moving: 0, left: 0, bytes_left: 0, blocked: vec![full] };
     let (mut status, verdict) = plan::moved(RebalanceStatus::default(), None, Ok(moves));
-    assert!(verdict.message().ends_with("no room"), "{verdict:?}");
+    assert!(verdict.message().ends_with("disk full"), "{verdict:?}");
     let now = k8s_openapi::apimachinery::pkg::apis::meta::v1::Time(Default::default());
     status.conditions = verdict.conditions(&[], None, now);
     assert_eq!(plan::rested(status).1, verdict);

@@ -111,7 +111,7 @@ pub(crate) enum SafetyFailure {
 impl SafetyFailure {
     /// The answer is that to another question, or of another order. It cannot happen, and is no answer.
     pub(crate) fn mismatched() -> Self {
-        Self::Unknown("the answer is another's".to_owned())
+        Self::Unknown("the response does not match the request".to_owned())
     }
 }
 

@@ -125,7 +125,7 @@ pub(crate) fn validate(
 fn compiles(object: &StreamsApp, check: AppCheck) -> Result<(), Verdict> {
     let spec = serde_json::to_value(&object.spec);
     let spec = spec
-        .map_err(|e| Verdict::stalled(Reason::InvalidSpec, format!("the spec is no JSON: {e}")))?;
+        .map_err(|e| Verdict::stalled(Reason::InvalidSpec, format!("the spec is not JSON: {e}")))?;
     let problems = check(&spec);
     if problems.is_empty() { Ok(()) } else { Err(refusal(&problems, "")) }
 }
@@ -175,7 +175,7 @@ fn topics_there(
 fn app(object: &StreamsApp) -> Result<String, Verdict> {
     let refuse = |text: String| Verdict::stalled(Reason::InvalidSpec, text);
     let mut spec = serde_json::to_value(&object.spec)
-        .map_err(|e| refuse(format!("the spec is no JSON: {e}")))?;
+        .map_err(|e| refuse(format!("the spec is not JSON: {e}")))?;
     if let Value::Object(fields) = &mut spec {
         fields.retain(|field, _| !OPERATOR_FIELDS.contains(&field.as_str()));
         fields.insert("applicationId".to_owned(), json!(object.application_id()));
@@ -187,7 +187,7 @@ fn app(object: &StreamsApp) -> Result<String, Verdict> {
         "spec": spec,
     });
     let text = serde_json::to_string_pretty(&whole)
-        .map_err(|e| refuse(format!("the spec is no JSON: {e}")))?;
+        .map_err(|e| refuse(format!("the spec is not JSON: {e}")))?;
     if text.len() > MAX_APP_BYTES {
         let text = format!(
             "the application has {} bytes, and a ConfigMap takes {MAX_APP_BYTES}: divide it",

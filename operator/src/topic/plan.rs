@@ -65,7 +65,8 @@ pub(crate) fn plan(spec: &TopicSpec, live: Option<&LiveTopic>, is_taken: bool) -
     }
     if live.partitions > spec.partitions {
         let text = format!(
-            "the topic has {} partitions and spec.partitions is {}: Kafka cannot remove partitions; write {} or make a new topic",
+            "the topic has {} partitions and spec.partitions is {}: Kafka cannot remove \
+             partitions; set it to {} or create a new topic",
             live.partitions, spec.partitions, live.partitions
         );
         return Plan::Refused(Verdict::stalled(Reason::PartitionsReduced, text));
@@ -101,8 +102,8 @@ fn unnamed_cleanup(spec: &TopicSpec, live: &LiveTopic) -> Option<Verdict> {
         return None;
     }
     let text = format!(
-        "the topic exists already and has {}: write this into spec.config to keep it, or another value to change it; nothing is changed \
-         before",
+        "the topic already exists and has {}: add this to spec.config to keep it, or another \
+         value to change it; nothing is changed until then",
         unnamed.join(" and ")
     );
     Some(Verdict::stalled(Reason::InvalidSpec, text))
@@ -145,7 +146,7 @@ pub(crate) fn resizing(
         bytes_left: count(moves.bytes_left),
     };
     let text = format!(
-        "{head}: {} partitions left, {} of them on their way, {} to copy",
+        "{head}: {} partitions left, {} of them in progress, {} to copy",
         moves.left,
         moves.moving,
         bytes(progress.bytes_left)
@@ -174,13 +175,14 @@ pub(crate) fn ready(object: &Topic, live: &LiveTopic, copies: i32) -> Verdict {
     if object.spec.replicas.is_none() && live.replicas < copies {
         let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
         let text = format!(
-            "as the spec asks, with replicas: {}, while new topics of the cluster get {copies}; for as many: kubectl -n {namespace} patch \
-             topics.vltava.dev {name} --type merge -p '{{\"spec\":{{\"replicas\":{copies}}}}}'",
+            "matches the spec, with replicas: {}, while new topics of the cluster get {copies}; \
+             to match them: kubectl -n {namespace} patch topics.vltava.dev {name} --type merge \
+             -p '{{\"spec\":{{\"replicas\":{copies}}}}}'",
             live.replicas
         );
         return Verdict::ready(text);
     }
-    Verdict::ready("as the spec asks")
+    Verdict::ready("matches the spec")
 }
 
 #[cfg(test)]

@@ -17,21 +17,22 @@ pub(crate) fn validate<'a>(object: &Topic, found: &'a Found) -> Result<&'a Clust
     let spec = &object.spec;
     if let Some(older) = &found.older {
         let text = format!(
-            "Topic {older} is older and stands for the same topic {}; delete one of the two",
+            "Topic {older} is older and manages the same topic {}; delete one of the two",
             object.kafka_name()
         );
         return Err(Verdict::stalled(Reason::Conflict, text));
     }
     if !is_topic_name(object.kafka_name()) {
         let text = format!(
-            "{:?} is no name of a Kafka topic: use 1 to 249 letters, digits, '.', '_' and '-'",
+            "{:?} is not a valid Kafka topic name: use 1 to 249 letters, digits, '.', '_' and '-'",
             object.kafka_name()
         );
         return Err(Verdict::stalled(Reason::InvalidSpec, text));
     }
     if let Some(config) = cluster_topic_config(object.kafka_name()) {
         let text = format!(
-            "Cluster {} itself looks after topic {}: delete this Topic, and write {config} into the Cluster's spec.config",
+            "Cluster {} itself manages topic {}: delete this Topic, and write {config} into the \
+             Cluster's spec.config",
             spec.cluster_ref.name,
             object.kafka_name()
         );
@@ -130,7 +131,7 @@ mod tests {
         assert_eq!(reason(&lines, &found(false)), Some(Reason::ClusterNotReady));
         let mut serves = found(false);
         serves.cluster.as_mut().unwrap().serves = true;
-        assert_eq!(reason(&lines, &serves), None, "one of its brokers is away");
+        assert_eq!(reason(&lines, &serves), None, "one of its brokers is offline");
         // It may be there without having been seen yet.
         let mut stalled = found(false);
         stalled.cluster.as_mut().unwrap().stalled = true;

@@ -93,7 +93,7 @@ async fn keep_rights(object: &User, wanted: &Wanted<'_>, ctx: &Context) {
             namespace,
             name,
             why,
-            "a User without a Secret may have other rights than its spec"
+            "the ACLs of a User without a Secret may differ from its spec"
         );
     }
 }

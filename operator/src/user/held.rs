@@ -141,7 +141,7 @@ fn given_password<'a>(
 }
 
 fn generate() -> Result<String, Verdict> {
-    let text = "failed to make a password: the system gives no random numbers";
+    let text = "failed to generate a password: the system's random number generator failed";
     password::generate().ok_or_else(|| Verdict::working(Reason::Applying, text))
 }
 

@@ -70,5 +70,5 @@ async fn empty(brokers: &Brokers<'_>) -> Result<bool, KafkaFailure> {
 }
 
 fn waits(why: &str) -> Verdict {
-    Verdict::working(Reason::Deleting, format!("revoking its password and rights: {why}"))
+    Verdict::working(Reason::Deleting, format!("revoking its password and ACLs: {why}"))
 }

@@ -65,10 +65,11 @@ pub(super) fn validate<'a>(object: &User, live: &'a Live) -> Result<Wanted<'a>, 
     }
     let (Some(security), Some(authority)) = (security_of(cluster), &live.authority) else {
         if !stays_open(cluster) {
-            return Err(waits("does not ask for logins yet"));
+            return Err(waits("does not require authentication yet"));
         }
         let text = format!(
-            "Cluster {name} lets everybody in, so this User has no effect: set its spec.security.mode to required"
+            "Cluster {name} does not authenticate clients, so this User has no effect: set its \
+             spec.security.mode to required"
         );
         return Err(Refusal::Other(Verdict::stalled(Reason::Unsupported, text)));
     };

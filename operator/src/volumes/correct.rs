@@ -39,11 +39,7 @@ async fn make_anew(
     if ctx.may_act(&namespace).await?.is_err() {
         return Err(refusal);
     }
-    tracing::info!(
-        namespace,
-        claim = name,
-        "making a claim without a volume anew, as it has changed"
-    );
+    tracing::info!(namespace, claim = name, "recreating a changed claim that has no volume");
     // It may have got its volume in this moment, and then it has changed.
     api::delete_unchanged(&ctx.client, there).await
 }

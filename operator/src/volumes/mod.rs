@@ -51,6 +51,6 @@ mod tests {
         assert!(has(json!({"selector": {}}), json!({"phase": "Pending"})));
         assert!(has(json!({"volumeName": "v"}), json!({"phase": "Bound"})));
         assert!(has(json!({}), json!({"phase": "Lost"})));
-        assert!(has(json!({}), json!({})), "nobody has looked at it yet");
+        assert!(has(json!({}), json!({})), "it has not been processed yet");
     }
 }

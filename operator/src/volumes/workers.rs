@@ -72,7 +72,7 @@ async fn delete_set(
     tracing::info!(
         namespace,
         set = set.name_any(),
-        "making a StatefulSet without volumes anew, as its volume templates have changed"
+        "recreating a StatefulSet without volumes, as its volume templates have changed"
     );
     api::delete_without_dependents(&ctx.client, set).await
 }

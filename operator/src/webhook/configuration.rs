@@ -62,7 +62,7 @@ pub(crate) async fn keep(
         if due {
             match tell(&client, &place, &names, &serving).await {
                 Ok(()) => told = Some((names, Instant::now())),
-                Err(failure) => tracing::warn!(%failure, "the webhook is not as it should be"),
+                Err(failure) => tracing::warn!(%failure, "failed to reconcile the webhook"),
             }
         }
         tokio::time::sleep(TICK).await;

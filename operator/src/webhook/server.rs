@@ -37,7 +37,7 @@ const LIMITS: Limits = Limits { connections: 256, request_timeout: Duration::fro
 #[derive(Debug, thiserror::Error)]
 pub enum ServerError {
     /// The port could not be opened.
-    #[error("failed to listen on {address} for the API server's questions")]
+    #[error("failed to listen on {address} for admission requests")]
     Listen {
         /// Where.
         address: SocketAddr,
@@ -46,7 +46,7 @@ pub enum ServerError {
         source: io::Error,
     },
     /// The HTTP client could not be made.
-    #[error("failed to make the HTTP client")]
+    #[error("failed to create the HTTP client")]
     Http(#[from] reqwest::Error),
 }
 

@@ -100,7 +100,7 @@ fn container_state(container: &ContainerStatus) -> PodState {
         return PodState::Waiting(format!("ended: {}", last_words(container)));
     }
     if container.ready {
-        return PodState::Waiting("was ready when its node was last heard of".to_owned());
+        return PodState::Waiting("was ready when its node last reported".to_owned());
     }
     PodState::Waiting("runs and is not ready yet".to_owned())
 }
@@ -206,11 +206,7 @@ mod tests {
         assert!(matches!(pod_state(&crashed(3)), PodState::Waiting(_)));
         let said = "has crashed 4 times or more: Error, exit code 2; see its log";
         assert_eq!(pod_state(&crashed(4)), PodState::Failing(said.to_owned()));
-        assert_eq!(
-            pod_state(&crashed(7)),
-            pod_state(&crashed(4)),
-            "the status is not written anew"
-        );
+        assert_eq!(pod_state(&crashed(7)), pod_state(&crashed(4)), "the status is not rewritten");
         assert_ne!(pod_state(&crashed(8)), pod_state(&crashed(4)));
     }
 

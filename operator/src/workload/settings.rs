@@ -37,9 +37,7 @@ impl PodExtras {
             |key: &&String| key.starts_with(OWN_PREFIX) || OWN_LABELS.contains(&key.as_str());
         for (field, map) in [("labels", &labels), ("annotations", &annotations)] {
             if let Some(key) = map.keys().find(is_own) {
-                return Err(format!(
-                    ".{field} may not set {key}: it is the operator's; take it away"
-                ));
+                return Err(format!(".{field} may not set {key}: the operator sets it; remove it"));
             }
         }
         let unreadable = |error: serde_json::Error| format!(" is not as in a pod: {error}");
@@ -47,7 +45,7 @@ impl PodExtras {
         let written = serde_json::to_value(&settings).map_err(unreadable)?;
         let spec: PodSpec = serde_json::from_value(written.clone()).map_err(unreadable)?;
         match dropped(&written, &serde_json::to_value(&spec).map_err(unreadable)?) {
-            Some(path) => Err(format!("{path} is no field of a pod: correct it or take it away")),
+            Some(path) => Err(format!("{path} is not a pod field: correct or remove it")),
             None => Ok(Self { labels, annotations, spec: Box::new(spec) }),
         }
     }
@@ -116,7 +114,10 @@ mod tests {
             (json!({"labels": {"vltava.dev/cluster": "x"}}), "spec.pod.labels may not set vltava"),
             (json!({"labels": {ZONE: "x"}}), "spec.pod.labels may not set topology"),
             (json!({"annotations": {"vltava.dev/config-hash": "x"}}), "spec.pod.annotations may"),
-            (json!({"tolerations": [{}, {"kye": "a"}]}), "spec.pod.tolerations[1].kye is no field"),
+            (
+                json!({"tolerations": [{}, {"kye": "a"}]}),
+                "spec.pod.tolerations[1].kye is not a pod field",
+            ),
             (json!({"affinity": {"nodeAffinity": 1}}), "spec.pod is not as in a pod"),
         ] {
             let refusal = extras(settings).unwrap_err();

@@ -19,9 +19,9 @@ pub(crate) enum Refusal {
     VersionSoftDeleted(String, i32),
     #[error("Subject '{0}' Version {1} must be deleted without permanent=true first")]
     VersionNotSoftDeleted(String, i32),
-    #[error("Subject '{0}' has no compatibility level of its own")]
+    #[error("Subject '{0}' does not have subject-level compatibility configured")]
     NoConfig(String),
-    #[error("Subject '{0}' has no mode of its own")]
+    #[error("Subject '{0}' does not have subject-level mode configured")]
     NoMode(String),
     #[error(
         "Schema being registered is incompatible with an earlier schema for subject \"{subject}\", details: [{}]",

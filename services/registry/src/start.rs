@@ -36,7 +36,7 @@ pub enum StartError {
         source: std::io::Error,
     },
     /// The brokers cannot be asked, or refuse.
-    #[error("failed to make or describe the topic {topic}")]
+    #[error("failed to create or describe the topic {topic}")]
     Client {
         /// The registry's topic.
         topic: String,
@@ -121,7 +121,7 @@ impl RegistryHandle {
     pub async fn shutdown(self) {
         drop(self.running);
         if let Err(error) = self.served.await {
-            tracing::error!(%error, "the schema registry did not stop in order");
+            tracing::error!(%error, "the schema registry did not stop cleanly");
         }
     }
 }

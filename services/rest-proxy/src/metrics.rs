@@ -28,7 +28,7 @@ impl Metrics {
         registry.register("requests", "Requests by their status", requests.clone());
         registry.register(
             "request_duration_seconds",
-            "Time until an answer begins",
+            "Time until the response begins",
             durations.clone(),
         );
         let [produced, failed, consumed] = [

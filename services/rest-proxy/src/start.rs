@@ -128,7 +128,7 @@ impl ProxyHandle {
     pub async fn shutdown(self) {
         drop(self.running);
         if let Err(error) = self.served.await {
-            tracing::error!(%error, "the REST proxy did not stop in order");
+            tracing::error!(%error, "the REST proxy did not stop cleanly");
         }
     }
 }

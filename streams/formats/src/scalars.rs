@@ -40,7 +40,7 @@ pub(crate) fn scalar(value: &Value, schema: &Schema) -> Result<Data, String> {
         (Value::String(text), Type::String) => Ok(Data::String(text.clone())),
         (Value::String(text), Type::Int64) if schema.name() == Some(logical::TIMESTAMP) => {
             let time =
-                text.parse().map_err(|_| "the text is no time such as 2009-02-13T23:31:30Z")?;
+                text.parse().map_err(|_| "the text is not a time such as 2009-02-13T23:31:30Z")?;
             Ok(Data::Int64(jiff::Timestamp::as_millisecond(time)))
         }
         (Value::String(text), Type::Bytes) => {
@@ -60,6 +60,6 @@ fn decimal(value: &Value, scale: i32) -> Result<Data, String> {
         Value::Double(double) => logical::decimal_from_str(&double.to_string(), scale),
         _ => None,
     };
-    let unfit = || format!("it is no number with at most {scale} digits after the point");
+    let unfit = || format!("it is not a number with at most {scale} digits after the point");
     unscaled.map(|bytes| Data::Bytes(bytes.into())).ok_or_else(unfit)
 }

@@ -63,7 +63,7 @@ impl Converter {
         if matches!(schema.type_(), Type::String | Type::Bytes) {
             return self.any(&Value::String(key.clone()), schema);
         }
-        let not_json = |_| unfit(format!("a key of the map is no {}", schema.type_()));
+        let not_json = |_| unfit(format!("a key of the map is not a valid {}", schema.type_()));
         self.any(&Serde::Json.read(Some(&key.clone().into_bytes())).map_err(not_json)?, schema)
     }
 

@@ -148,7 +148,7 @@ impl JsonSchema for Step {
             "required": ["name"],
             "x-kubernetes-validations": [{
                 "rule": format!("[{}].exists_one(x, x)", given.join(", ")),
-                "message": format!("a step has exactly one operation beside its name: {}", all_operations()),
+                "message": format!("a step has exactly one operation in addition to its name: {}", all_operations()),
             }],
         })
     }

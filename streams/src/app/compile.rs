@@ -58,7 +58,8 @@ fn check_sizes(compiler: &mut Compiler<'_>) {
     let steps = steps.map(|(i, of)| (format!("pipelines[{i}].steps"), of.steps.len(), "pipeline"));
     for (path, length, whole) in lists.into_iter().chain(steps) {
         if length > MAX_PARTS {
-            let message = format!("there are {length} and may be {MAX_PARTS}: split the {whole}");
+            let message =
+                format!("there are {length}, and the limit is {MAX_PARTS}: split the {whole}");
             compiler.report(path, message);
         }
     }

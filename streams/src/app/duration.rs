@@ -21,7 +21,7 @@ fn parse(text: &str) -> Option<Duration> {
 
 fn no_duration(text: &str) -> String {
     format!(
-        "`{text}` is no length of time in whole milliseconds: write it like 500ms, 30s, 5m, 1h30m or 7d"
+        "`{text}` is not a duration in whole milliseconds: write it like 500ms, 30s, 5m, 1h30m or 7d"
     )
 }
 

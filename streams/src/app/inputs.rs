@@ -159,7 +159,7 @@ fn milliseconds(time: &Value) -> Result<i64, ProcessError> {
     let since_1970 = milliseconds.filter(|milliseconds| *milliseconds >= 0);
     since_1970.ok_or_else(|| {
         ProcessError::Record(format!(
-            "this {} is no time from 1970 on: {TIME_FORMS}",
+            "this {} is not a time from 1970 on: {TIME_FORMS}",
             time.type_of()
         ))
     })

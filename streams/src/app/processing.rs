@@ -10,7 +10,7 @@ pub(super) fn check(compiler: &mut Compiler<'_>, processing: &Processing) {
     if let Some(topic) = processing.dead_letter_topic.as_deref()
         && compiler.spec.input_topics().any(|(_, read)| read == topic)
     {
-        let message = format!("the app reads `{topic}`: broken records need a topic of their own");
+        let message = format!("the app reads `{topic}`: dead letters need a separate topic");
         compiler.report("processing.deadLetterTopic", message);
     }
     let allowed =

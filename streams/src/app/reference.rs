@@ -49,7 +49,9 @@ fn variables() -> String {
 fn functions() -> String {
     let usages: BTreeSet<String> = FUNCTIONS.iter().map(|f| format!("`{}`", f.usage)).collect();
     let usages = Vec::from_iter(usages).join(", ");
-    format!("\n## Functions\n\n[Expressions](expressions.md) says what each gives.\n\n{usages}\n")
+    format!(
+        "\n## Functions\n\n[Expressions](expressions.md) describes each function.\n\n{usages}\n"
+    )
 }
 
 #[cfg(test)]

@@ -115,12 +115,14 @@ const ENDED: &str = "the bytes end before the list does";
 fn take_length(input: &mut Bytes) -> Result<Option<usize>, String> {
     match input.try_get_i32().map_err(|_| ENDED)? {
         NULL_LENGTH => Ok(None),
-        length => length.try_into().map(Some).map_err(|_| format!("{length} is no length")),
+        length => {
+            length.try_into().map(Some).map_err(|_| format!("{length} is not a valid length"))
+        }
     }
 }
 
 fn take_count(input: &mut Bytes) -> Result<usize, String> {
-    take_length(input)?.ok_or_else(|| format!("{NULL_LENGTH} is no count"))
+    take_length(input)?.ok_or_else(|| format!("{NULL_LENGTH} is not a valid count"))
 }
 
 fn put_count(out: &mut Vec<u8>, count: usize) -> Result<(), FormatError> {

@@ -31,7 +31,8 @@ enum Number {
 impl Number {
     fn exactly<const N: usize>(self, bytes: &[u8]) -> Result<[u8; N], FormatError> {
         let (length, name) = (bytes.len(), self.name());
-        let wrong = |_| FormatError::Codec(format!("{length} bytes are no {name}: it has {N}"));
+        let wrong =
+            |_| FormatError::Codec(format!("{length} bytes are not a valid {name}: it has {N}"));
         bytes.try_into().map_err(wrong)
     }
 }

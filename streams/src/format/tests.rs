@@ -46,7 +46,7 @@ fn a_value_that_does_not_fit_is_refused() {
         ("short", "-32769", "-32769 is out of the range of short"),
         ("float", "1e39", "is out of the range of float: write it as double"),
         ("int", "1.5", "a double cannot be written as int"),
-        ("uuid", r#""123e4567""#, "the text is no uuid"),
+        ("uuid", r#""123e4567""#, "the text is not a uuid"),
         ("void", "1", "cannot be written as void"),
         ("list(int)", "1", "cannot be written as list(int)"),
         ("list(int)", r#"[1,"2"]"#, "element 1: a string cannot be written as int"),
@@ -59,11 +59,11 @@ fn a_value_that_does_not_fit_is_refused() {
 #[test]
 fn bytes_of_another_format_are_refused() {
     for (name, hex, message) in [
-        ("int", "0000000000000001", "8 bytes are no int: it has 4"),
-        ("void", "", "0 bytes are no void"),
+        ("int", "0000000000000001", "8 bytes are not a valid int: it has 4"),
+        ("void", "", "0 bytes are not a valid void"),
         ("list(string)", "000000000000000000", "it begins with the byte 0x00"),
         ("list(string)", "017fffffff", "the bytes end before the list does"),
-        ("list(string)", "0100000001fffffffe", "-2 is no length"),
+        ("list(string)", "0100000001fffffffe", "-2 is not a valid length"),
         ("list(short)", "00000000000000000100000001", "2 bytes follow its last element"),
     ] {
         let error = format(name).read(Some(&unhex(hex))).unwrap_err().to_string();

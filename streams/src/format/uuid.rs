@@ -47,7 +47,7 @@ fn in_lower_case(text: Bytes) -> Result<Bytes, FormatError> {
         _ => byte.is_ascii_hexdigit(),
     };
     if text.len() != UUID_BYTES || !text.iter().enumerate().all(fits) {
-        let message = "the text is no uuid, such as 123e4567-e89b-12d3-a456-426614174000";
+        let message = "the text is not a uuid, such as 123e4567-e89b-12d3-a456-426614174000";
         return Err(FormatError::Codec(message.to_owned()));
     }
     let has_capitals = text.iter().any(u8::is_ascii_uppercase);

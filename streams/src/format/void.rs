@@ -24,7 +24,10 @@ impl Codec for Void {
     }
 
     fn read(&self, bytes: &Bytes) -> Result<Value, FormatError> {
-        Err(FormatError::Codec(format!("{} bytes are no void: it is always null", bytes.len())))
+        Err(FormatError::Codec(format!(
+            "{} bytes are not a valid void: it is always null",
+            bytes.len()
+        )))
     }
 
     fn write(&self, value: &Value) -> Result<Bytes, FormatError> {

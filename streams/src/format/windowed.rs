@@ -53,7 +53,10 @@ impl Codec for Windowed {
 
     fn read(&self, bytes: &Bytes) -> Result<Value, FormatError> {
         let Some(length) = bytes.len().checked_sub(self.window_bytes()) else {
-            return Err(FormatError::Codec(format!("{} bytes are no windowed key", bytes.len())));
+            return Err(FormatError::Codec(format!(
+                "{} bytes are not a windowed key",
+                bytes.len()
+            )));
         };
         let mut times = bytes.slice(length..);
         let first = times.get_i64();
@@ -66,7 +69,7 @@ impl Codec for Windowed {
 
     fn write(&self, value: &Value) -> Result<Bytes, FormatError> {
         let Some((key, window)) = Window::split_key(value) else {
-            return Err(FormatError::Codec(format!("a {} is no windowed key", value.type_of())));
+            return Err(FormatError::Codec(format!("a {} is not a windowed key", value.type_of())));
         };
         if let Some(size_ms) =
             self.size_ms.filter(|ms| window.start_ms.saturating_add(*ms) != window.end_ms)

@@ -34,7 +34,7 @@ tests:
     fn compile(&self, step: &mut StepCompiler<'_, '_>, flow: Flow) -> Option<Flow> {
         step.ungrouped(&flow)?;
         if flow.is_table() {
-            let message = "a table has one row a key, there is nothing to group: use groupBy with another key";
+            let message = "a table has one row per key, there is nothing to group: use groupBy with another key";
             return step.refuse("", message);
         }
         let node = step.partitioned(&flow)?;
@@ -49,7 +49,11 @@ mod tests {
     #[test]
     fn it_needs_a_stream_and_an_aggregation() {
         let steps = "[{name: g, groupByKey: {}}]";
-        refused("rows", steps, "groupByKey: a table has one row a key, there is nothing to group");
+        refused(
+            "rows",
+            steps,
+            "groupByKey: a table has one row per key, there is nothing to group",
+        );
         refused("events", steps, "pipelines[0].steps: the pipeline ends with a grouping");
     }
 }

@@ -28,9 +28,7 @@ pub(crate) fn write_routed(
             _ => None,
         };
         let Some(child) = topic.and_then(|topic| children.get(topic)) else {
-            return Err(ProcessError::Record(format!(
-                "{chosen} is none of the topics that may be chosen"
-            )));
+            return Err(ProcessError::Record(format!("{chosen} is not one of the allowed topics")));
         };
         context.forward_to(child, record)
     });
@@ -87,10 +85,7 @@ mod tests {
         assert_eq!(driver.topology().sink_topics().len(), 2);
         pipe(&mut driver, &["b=1@1", "c=2@2", "a=3@3"]);
         assert_eq!([written(&driver, "a"), written(&driver, "b")], [["a=3@3"], ["b=1@1"]]);
-        assert_eq!(
-            driver.take_failures()[0].message,
-            "\"c\" is none of the topics that may be chosen"
-        );
+        assert_eq!(driver.take_failures()[0].message, "\"c\" is not one of the allowed topics");
     }
 
     #[test]

@@ -33,7 +33,7 @@ pub struct WorkerFlags {
 pub enum RunError {
     #[error("--query-listen, --query-advertise: {0}")]
     Listen(ListenError),
-    #[error("the Streams worker does not start: {0}")]
+    #[error("the Streams worker failed to start: {0}")]
     Start(StartError),
     #[error(transparent)]
     CommandConfig(#[from] CommandConfigError),

@@ -34,7 +34,7 @@ impl FromStr for Cursor {
             let window = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
             Some(Cursor { key: Blob::parse(parts.next()?)?, window, partition })
         };
-        let refusal = || QueryError::Invalid(format!("`{text}` is not the `next` of an answer"));
+        let refusal = || QueryError::Invalid(format!("`{text}` is not the `next` of a response"));
         parse().ok_or_else(refusal)
     }
 }

@@ -71,7 +71,7 @@ impl Peers {
         let why = match self.post(address, request).await {
             Ok(PeerResponse::Page(page)) => return Ok(page),
             Ok(PeerResponse::Unreadable(why)) => return Err(QueryError::Unreadable(why)),
-            Ok(PeerResponse::Refused(why)) => format!("refuses: {why}"),
+            Ok(PeerResponse::Refused(why)) => format!("rejected the query: {why}"),
             Err(error) => format!("does not answer: {error}"),
         };
         Err(QueryError::Unavailable(format!("the worker at {address} {why}")))

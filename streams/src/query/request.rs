@@ -79,7 +79,10 @@ impl<K: Datum> Query<K> {
         }
         selection.check(store)?;
         let refused = |why: String| {
-            QueryError::Invalid(format!("this is no key of the store `{}`: {why}", store.name))
+            QueryError::Invalid(format!(
+                "this is not a valid key of the store `{}`: {why}",
+                store.name
+            ))
         };
         let selection = selection.try_map(|key| match store.key.write(&key.into_value()) {
             Ok(Some(bytes)) => Ok(Blob(bytes)),

@@ -74,7 +74,7 @@ impl Queries {
         partitions.sort_unstable();
         partitions.dedup();
         if application_id != self.application_id {
-            return Err(QueryError::Invalid(format!("it is no worker of `{application_id}`")));
+            return Err(QueryError::Invalid(format!("it is not a worker of `{application_id}`")));
         }
         let store = &self.store(&store)?.definition;
         lookup.selection.check(store)?;

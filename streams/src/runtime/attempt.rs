@@ -23,7 +23,7 @@ impl Attempt {
         self.0.spawn(async move {
             find_coordinator(&client.admin(), &identity.transactional_id).await?;
             let made = Transactions::init(&client, config, identity).await;
-            made.map_err(|error| format!("the brokers give no producer id: {error}"))
+            made.map_err(|error| format!("cannot get a producer id: {error}"))
         });
     }
 
@@ -66,8 +66,8 @@ async fn find_coordinator(admin: &Admin, id: &str) -> Result<(), String> {
     };
     match answer {
         Ok(None) => Ok(()),
-        Ok(Some(refusal)) => Err(format!("the brokers refuse them: {refusal}")),
-        Err(error) => Err(format!("the brokers name no coordinator: {error}")),
+        Ok(Some(refusal)) => Err(format!("the brokers reject them: {refusal}")),
+        Err(error) => Err(format!("cannot find the coordinator: {error}")),
     }
 }
 

@@ -128,7 +128,7 @@ impl Workshop {
             Err(error) if error.is_retriable() => Err(error.into()),
             Err(error) => {
                 tracing::warn!(changelog = %id, %error,
-                    "its leader cannot be asked whether it has lost records");
+                    "cannot check the changelog for truncation with its leader");
                 Ok(false)
             }
         }

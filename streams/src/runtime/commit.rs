@@ -46,7 +46,7 @@ impl StreamThread {
                     self.handle_refused(session)?;
                     if !session.consumer.is_member() {
                         tracing::warn!(
-                            "the group may have given this worker's partitions away: nothing is committed"
+                            "the group may have reassigned this worker's partitions: nothing is committed"
                         );
                         return Ok(());
                     }
@@ -139,7 +139,7 @@ impl StreamThread {
                 tracing::info!(%error, "offsets were not committed");
             }
             Err(CommitError::Client(error)) if error.is_retriable() => {
-                tracing::warn!(%error, "offsets were not committed; the next commit makes up for it");
+                tracing::warn!(%error, "offsets were not committed; the next commit will include them");
                 return Ok(());
             }
             other => {

@@ -33,7 +33,7 @@ pub enum StartError {
     )]
     ApplicationId(String),
     #[error(
-        "the state in {path} is in use by another process: give each worker a directory of its own"
+        "the state in {path} is in use by another process: give each worker a separate directory"
     )]
     StateInUse { path: String },
     #[error("the state in {path} cannot be opened: {source}")]

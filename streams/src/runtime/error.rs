@@ -42,7 +42,7 @@ pub(super) enum SessionError {
     #[error("writing in a transaction: {0}")]
     Transaction(#[from] TransactionError),
     /// The session goes on from the last commit.
-    #[error("a topic has refused a record of the transaction")]
+    #[error("a topic has rejected a record of the transaction")]
     RefusedInTransaction,
     #[error("{0}; the app stops")]
     Record(Box<Failure>),
@@ -53,8 +53,9 @@ pub(super) enum SessionError {
     #[error(transparent)]
     Finish(#[from] FinishError),
     #[error(
-        "a change of the state cannot be written to its changelog: {0}; raise what the topic takes (max.message.bytes, \
-         message.timestamp.before.max.ms, message.timestamp.after.max.ms) and restart"
+        "a change of the state cannot be written to its changelog: {0}; raise the topic's limits \
+         (max.message.bytes, message.timestamp.before.max.ms, message.timestamp.after.max.ms) \
+         and restart"
     )]
     StateRefused(ProduceError),
     #[error(
@@ -62,13 +63,13 @@ pub(super) enum SessionError {
          the topic, or name one that is there as processing.deadLetterTopic"
     )]
     DeadLetters { topic: String, reason: String },
-    #[error("the topic `{0}` was deleted and made anew: the new one is read from its beginning")]
+    #[error("the topic `{0}` was deleted and recreated: the new one is read from its beginning")]
     TopicReplaced(Str),
     #[error(
         "the partitions that the group has assigned do not fit task {0}, which has state: a topic that it reads has got more partitions"
     )]
     PartitionsChanged(TaskId),
-    #[error("the broker does not say where the claim of a changelog was written")]
+    #[error("the broker did not return the offset of a changelog claim")]
     ClaimNotFound,
     #[error(
         "sinks give different schemas for the subject `{0}`: give all of them the same schema, or all none"

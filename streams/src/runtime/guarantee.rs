@@ -151,8 +151,8 @@ impl StreamThread {
     }
 
     fn warn_without(&self, reason: &str) {
-        tracing::warn!(app = %self.workshop.application_id, reason, "the worker does without transactions for now: \
-            state can become wrong if a changelog is compacted after a crash");
+        tracing::warn!(app = %self.workshop.application_id, reason, "the worker runs without transactions for now: state can become wrong if a changelog is \
+         compacted after a crash");
     }
 
     async fn members_of_first_release(&self) -> Result<Vec<String>, ClientError> {
@@ -284,6 +284,6 @@ pub(super) fn record(output: Output) -> ProducerRecord {
 
 /// The failure of an input whose result `topic` refuses.
 pub(super) fn refused(topic: &Str, of: &Input, error: &ProduceError) -> Failure {
-    let message = format!("the topic `{topic}` does not take its result: {error}");
+    let message = format!("the topic `{topic}` rejected its result: {error}");
     Failure { step: topic.clone(), message, input: of.clone() }
 }

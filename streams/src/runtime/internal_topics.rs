@@ -127,7 +127,7 @@ async fn create(admin: &Admin, topics: Vec<NewTopic>) -> Result<(), PlanError> {
             // Another worker of the app was faster.
             Err(error) if error.code == ErrorCode::TOPIC_ALREADY_EXISTS => {}
             Err(error) => return Err(PlanError::Create { topic, error }),
-            Ok(()) => tracing::info!(topic, "made an internal topic"),
+            Ok(()) => tracing::info!(topic, "created an internal topic"),
         }
     }
     Ok(())

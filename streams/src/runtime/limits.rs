@@ -39,7 +39,7 @@ pub(super) async fn raise(
         tracing::info!(topic, ?changes, "raising the limits of an internal topic");
         // Somebody else may have to do it; other records work all the same.
         if let Err(error) = admin.alter_topic_configs(&topic, changes).await {
-            tracing::warn!(topic, %error, "its limits stay as they are: some records will be refused");
+            tracing::warn!(topic, %error, "cannot raise the topic's limits: some records will be rejected");
         }
     }
     Ok(())

@@ -41,7 +41,7 @@ pub(super) fn render(application_id: &str, status: &WorkerStatus, unreadable: u6
         (
             "vltava_streams_unreadable_state_records_total",
             "counter",
-            "State records whose header could not be read; their values count.",
+            "State records whose header could not be read; their values are still applied.",
             unreadable,
         ),
         (
@@ -78,7 +78,7 @@ pub(super) fn render(application_id: &str, status: &WorkerStatus, unreadable: u6
         (
             "vltava_streams_restarts_total",
             "counter",
-            "Sessions that failed and began anew.",
+            "Sessions that failed and restarted.",
             status.restarts,
         ),
     ] {

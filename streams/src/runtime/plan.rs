@@ -45,16 +45,17 @@ pub(super) enum PlanError {
         "the topic `{topic}` has {found} partitions and its step asks for {wanted}: give the step another name"
     )]
     Repartition { topic: String, found: i32, wanted: i32 },
-    #[error("topic `{topic}` cannot be made: {error}")]
+    #[error("topic `{topic}` cannot be created: {error}")]
     Create { topic: String, error: client::ApiError },
     #[error(
-        "the changelog `{topic}` has {found} partitions and the app needs {wanted}, because a topic it reads was \
-         grown or replaced: state cannot be shared out anew; reset the app, or use another applicationId"
+        "the changelog `{topic}` has {found} partitions and the app needs {wanted}, because a \
+         topic it reads was grown or replaced: state cannot be repartitioned; reset the app, or \
+         use another applicationId"
     )]
     Changelog { topic: String, found: i32, wanted: i32 },
     #[error(transparent)]
     Copartition(#[from] NotCopartitioned),
-    #[error("internal topic `{0}` was made but is not there yet")]
+    #[error("internal topic `{0}` was created but is not visible yet")]
     NotThereYet(String),
 }
 
@@ -66,7 +67,7 @@ pub(super) async fn prepare(
     board: &StatusBoard,
 ) -> Result<Plan, PlanError> {
     let mut known = wait_for_topics(admin, topology, board).await?;
-    board.set_state(WorkerState::Created, Some("making internal topics".to_owned()));
+    board.set_state(WorkerState::Created, Some("creating internal topics".to_owned()));
     internal_topics::make(admin, topology, application_id, &mut known).await?;
     let written: Vec<String> = topology.sink_topics().iter().map(ToString::to_string).collect();
     let max_batch_bytes = limits::smallest_batch(admin, &written).await?;

@@ -93,10 +93,10 @@ impl StreamThread {
                     self.close_tasks(session, |_, inputs| {
                         inputs.iter().any(|id| gone.contains(id))
                     })?;
-                    "the group shares out the partitions anew"
+                    "the group is rebalancing"
                 }
                 RebalanceEvent::Lost(_) => {
-                    tracing::warn!("the group has given this worker's partitions away");
+                    tracing::warn!("the group has reassigned this worker's partitions");
                     self.carried.lock().new_topics.keep(&[]);
                     self.give_up_tasks(session)?;
                     "joining the group again"

@@ -289,7 +289,7 @@ impl Workshop {
                     | SessionError::TopicReplaced(_)),
                 ) => return Err(error),
                 Err(error) => {
-                    tracing::warn!(%error, "the standby tasks go on from their checkpoints");
+                    tracing::warn!(%error, "the standby tasks resume from their checkpoints");
                     ids.iter().for_each(|id| self.board.set_standby_lag(*id, None));
                     self.wait(tokio::time::sleep(PAUSE_AFTER_ERROR))?;
                 }

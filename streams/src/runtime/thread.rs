@@ -140,7 +140,7 @@ impl StreamThread {
         }
         board.restarted();
         tracing::error!(app = %self.workshop.application_id, error = message,
-            "the session failed; it begins anew from the last commit");
+            "the session failed; restarting from the last commit");
         board.set_state(WorkerState::PendingError, Some(message));
     }
 
@@ -148,7 +148,7 @@ impl StreamThread {
     fn fail(&self, error: &SessionError) {
         let board = &self.workshop.board;
         board.remove_tasks();
-        tracing::error!(app = %self.workshop.application_id, %error, "the app cannot go on");
+        tracing::error!(app = %self.workshop.application_id, %error, "the app failed");
         board.set_state(WorkerState::Error, Some(error.to_string()));
         self.workshop.runtime.block_on(self.workshop.stop.cancelled());
     }

@@ -32,7 +32,7 @@ async fn until_known(
 ) -> Result<(), TransactionError> {
     loop {
         match call().await {
-            Err(error) if error.is_retriable() => tracing::warn!(%error, "asking again"),
+            Err(error) if error.is_retriable() => tracing::warn!(%error, "retrying"),
             outcome => return outcome,
         }
     }

@@ -238,7 +238,7 @@ mod tests {
         assert_eq!(again.get(0, b"k1").unwrap(), Some(bytes("other")), "stores go by name");
         assert_eq!(again.meta(1).unwrap(), Some(bytes("ma")));
         let mut other = engine.open(&["a"], 4).unwrap();
-        assert_eq!(other.get(0, b"k2").unwrap(), None, "a partition has a store of its own");
+        assert_eq!(other.get(0, b"k2").unwrap(), None, "each partition has a separate store");
         other.clear().unwrap();
         let mut store = engine.open(&["a", "b"], 3).unwrap();
         assert_eq!(store.get(0, b"k2").unwrap(), Some(bytes("v2")));

@@ -88,7 +88,7 @@ impl GlobalStores {
         let id = (topic.clone(), partition);
         for table in self.0.lock().iter_mut() {
             if table.progress.positions.get(&id).is_some_and(|at| at.next < log_start) {
-                tracing::warn!(%topic, partition, "records that a global table has not read are deleted: it is read anew");
+                tracing::warn!(%topic, partition, "unread records of a global table were deleted: reloading the table");
                 table.store.clear()?;
                 table.progress = Progress::default();
             }

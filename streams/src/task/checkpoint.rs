@@ -135,7 +135,7 @@ pub(super) fn read_metas(
         };
         match decoded {
             Ok(of) if of.meta.changelog_id != *id => {
-                return Ok(Err("its changelog topic was made anew".to_owned()));
+                return Ok(Err("its changelog topic was recreated".to_owned()));
             }
             Ok(of) => found.stores.push(of),
             Err(error) => return Ok(Err(format!("its metadata cannot be read: {error}"))),

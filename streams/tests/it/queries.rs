@@ -173,7 +173,7 @@ async fn check_http(addr: SocketAddr) {
         ("sums/keys/a?partition=2", 400, "has no partition 2: it has 0 to 1"),
         ("sums/range?limit=10001", 400, "it may be 1 to 10000"),
         ("sums/range?form=a", 400, "there is no parameter `form`"),
-        ("sums/range?after=a", 400, "is not the `next` of an answer"),
+        ("sums/range?after=a", 400, "is not the `next` of a response"),
     ] {
         let (status, body) = get(addr, &format!("/stores/{path}")).await;
         assert!(status == expected && body["error"].as_str().unwrap().contains(message), "{body}");

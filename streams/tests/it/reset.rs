@@ -83,7 +83,7 @@ async fn a_worker_that_joins_again_does_not_write_its_state_to_a_new_changelog()
         cluster.create(&[("app-counts-changelog", 1)]).await;
         remove_members(&cluster).await;
         wait_for(&worker, |status| {
-            let says_so = status.message.as_ref().is_some_and(|text| text.contains("made anew"));
+            let says_so = status.message.as_ref().is_some_and(|text| text.contains("recreated"));
             status.state == WorkerState::Running && says_so
         })
         .await;

@@ -337,7 +337,7 @@ async fn a_topic_that_is_made_anew_is_read_from_its_beginning() {
     cluster.produce_lines(&["f", "g"]).await;
     let read = |status: &streams::WorkerStatus| status.processed >= 2 * (5 + 2);
     let status = wait_for(&worker, read).await;
-    assert!(status.message.unwrap().contains("`lines` was deleted and made anew"));
+    assert!(status.message.unwrap().contains("`lines` was deleted and recreated"));
     cluster.produce_lines(&["h", "i", "j", "k", "l", "m", "n"]).await;
     worker.caught_up().await.unwrap();
     let letters = ["a b c d e f g h i j k l m n"];
@@ -402,7 +402,7 @@ async fn what_is_too_large_becomes_a_dead_letter_and_the_rest_goes_on() {
         .map(|(_, text)| String::from_utf8(text.clone().unwrap().to_vec()).unwrap())
         .collect();
     assert!(reasons.iter().any(|r| r.contains("processing.maxRecordBytes")), "{reasons:?}");
-    assert!(reasons.iter().any(|r| r.contains("the topic `small` does not take")), "{reasons:?}");
+    assert!(reasons.iter().any(|r| r.contains("the topic `small` rejected")), "{reasons:?}");
     let status = worker.status();
     assert_eq!(worker.dead_letter_topic().as_deref(), Some("app-dead-letters"));
     assert!(status.failed >= 3, "{status:?}");

@@ -51,7 +51,7 @@ pub(crate) fn measure(
         ("segment.bytes", &segment_bytes),
     ];
     let code = wire.create_with(TOPIC, 1, &settings)?;
-    ensure!(code == 0, "the topic is refused: error {code}");
+    ensure!(code == 0, "the topic is rejected: error {code}");
     let record_bytes = RECORD_BYTES - OVERHEAD_BYTES;
     tools.load("keys", cluster, (TOPIC, 2 * keys, record_bytes as u32), keys)?.output()?;
 
@@ -63,7 +63,7 @@ pub(crate) fn measure(
     let (mut cpu, began) = (cluster.cpu_seconds()?, Instant::now());
     let first = cpu;
     let code = wire.set(TOPIC, "cleanup.policy", "compact")?;
-    ensure!(code == 0, "the policy is refused: error {code}");
+    ensure!(code == 0, "the policy is rejected: error {code}");
     loop {
         std::thread::sleep(POLL);
         let used = cluster.cpu_seconds()? - cpu;

@@ -74,7 +74,7 @@ pub(crate) fn measure(
 
     let address = |id: i32| cluster.servers[id as usize - 1].address.clone();
     let code = Wire::connect(&address(killed))?.create(TOPIC, PARTITIONS, &replicas)?;
-    ensure!(code == 0, "the topic was refused: {code}");
+    ensure!(code == 0, "the topic was rejected: {code}");
     let addresses: Vec<_> = survivors.into_iter().map(address).collect();
     // Every partition has a record and its followers in sync before the kill.
     let leader = address(killed);

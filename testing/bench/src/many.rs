@@ -38,7 +38,7 @@ pub(crate) fn measure(
     let topics = topics(partitions);
     for (topic, count) in &topics {
         let code = wire.create_anywhere(topic, *count, brokers)?;
-        ensure!(code == 0, "the topic {topic} was refused: {code}");
+        ensure!(code == 0, "the topic {topic} was rejected: {code}");
     }
     for server in &cluster.servers {
         for (topic, count) in &topics {

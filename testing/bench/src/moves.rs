@@ -59,7 +59,7 @@ pub(crate) fn measure(
     joined(&mut cluster)?;
     let code =
         Wire::connect(&cluster.servers[0].address)?.create_anywhere(TOPIC, PARTITIONS, replicas)?;
-    ensure!(code == 0, "the topic was refused: {code}");
+    ensure!(code == 0, "the topic was rejected: {code}");
     let partition_bytes = fill(&cluster, (BATCHES / shrink).max(1))?;
     cluster.servers.extend(growing.start(plan.nodes + 1..=BROKERS)?);
     joined(&mut cluster)?;

@@ -208,7 +208,7 @@ impl Cluster {
     pub(crate) fn check_alive(&mut self) -> Result<()> {
         for server in &mut self.servers {
             if let Some(status) = server.child.try_wait()? {
-                bail!("broker {} ended by itself: {status}", server.id);
+                bail!("broker {} exited unexpectedly: {status}", server.id);
             }
         }
         Ok(())

@@ -158,17 +158,17 @@ impl Disk for SimDisk {
     }
 
     fn create_dir(&self, dir: &Path) -> Result<(), DiskError> {
-        call(&self.state, "create folder", dir)?.names.create_dir(dir);
+        call(&self.state, "create directory", dir)?.names.create_dir(dir);
         Ok(())
     }
 
     fn remove_dir(&self, dir: &Path) -> Result<(), DiskError> {
-        call(&self.state, "remove folder", dir)?.names.remove_dir(dir);
+        call(&self.state, "remove directory", dir)?.names.remove_dir(dir);
         Ok(())
     }
 
     fn sync_dir(&self, dir: &Path) -> Result<(), DiskError> {
-        let mut state = call(&self.state, "sync folder", dir)?;
+        let mut state = call(&self.state, "sync directory", dir)?;
         if state.fails_folder_sync() {
             // The system opens a folder to sync it.
             return Err(DiskError::new("open", dir, io::Error::from_raw_os_error(24)));

@@ -102,10 +102,10 @@ fn metadata_is_written_on_a_full_disk_as_far_as_the_reserve_goes() {
     data.write_at(&mut [IoSlice::new(b"x")], 0).expect_err("full");
     let file = metadata.open(Path::new("/d/log"), OpenMode::Create).expect("open");
     file.write_at(&mut [IoSlice::new(b"who "), IoSlice::new(b"leads")], 0).expect("the reserve");
-    assert_eq!(*told.lock(), 1, "whoever else writes must hear of it");
+    assert_eq!(*told.lock(), 1, "other writers must be notified");
     file.write_at(&mut [IoSlice::new(&[7; 100])], 9).expect_err("more than the reserve");
     assert_eq!(*told.lock(), 2);
-    reserve.probe().expect_err("no room");
+    reserve.probe().expect_err("the disk is full");
     disk.set_capacity_bytes(disk.used_bytes() + 150);
     reserve.probe().expect_err("room for the reserve alone is none");
     disk.set_capacity_bytes(usize::MAX);
@@ -132,7 +132,7 @@ fn an_error_of_a_sync_is_reported_once_and_the_write_is_lost() {
     file.write_at(&mut [IoSlice::new(b"new")], 0).expect("write");
     disk.fail_syncs(1);
     file.sync().expect_err("the first caller is told");
-    file.sync().expect("and nobody else");
+    file.sync().expect("the error is reported only once");
     assert_eq!(content(&disk, "/d/f").as_deref(), Some("new"));
     disk.kill();
     assert_eq!(content(&disk, "/d/f").as_deref(), Some("old"));

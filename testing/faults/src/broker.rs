@@ -65,7 +65,7 @@ impl Broker {
 
     /// Its wall clock is wrong by so many seconds; the monotonic clock goes on as ever.
     pub(crate) fn move_clock(&self, seconds: i64) -> Result<()> {
-        let clock = self.clock.as_ref().context("this broker has no clock of its own")?;
+        let clock = self.clock.as_ref().context("this broker has no separate clock")?;
         // In place of the old file at once: the library reads it whenever it likes.
         let new = clock.file.with_extension("new");
         std::fs::write(&new, format!("{seconds:+}s\n"))?;

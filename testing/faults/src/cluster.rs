@@ -156,7 +156,7 @@ impl Cluster {
                 return Ok(id);
             }
             if Instant::now() > end {
-                bail!("nobody is {what} after {ANSWER_TIMEOUT:?}: {answer:?}");
+                bail!("no broker is {what} after {ANSWER_TIMEOUT:?}: {answer:?}");
             }
             std::thread::sleep(POLL_INTERVAL);
         }

@@ -57,7 +57,7 @@ impl World {
             |topic: &usize| self.members.iter().any(|(_, _, topics)| topics.contains(topic));
         let all: usize =
             (0..self.topics.len()).filter(wanted).map(|topic| self.topics[topic].1).sum();
-        assert_eq!(owned.len(), all, "somebody must have each");
+        assert_eq!(owned.len(), all, "every partition must have an owner");
     }
 
     fn loads(&self) -> Vec<usize> {

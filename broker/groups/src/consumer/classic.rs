@@ -24,7 +24,7 @@ use crate::timers::Timer;
 
 const NOT_SUPPORTED: Refusal = Refusal(
     ErrorCode::INCONSISTENT_GROUP_PROTOCOL,
-    "The group cannot have such a member beside those that it has.",
+    "The member's protocols are incompatible with those of the existing members.",
 );
 
 /// A member of a classic group as a consumer group takes it over: with what it reads.
@@ -41,7 +41,7 @@ pub(crate) fn convert(group: &Group, topics: &dyn Topics) -> Result<Vec<Convert>
         let chosen = group.protocol_name().and_then(|name| member.metadata(name));
         let metadata = chosen.or_else(|| member.protocols.first().map(|(_, metadata)| metadata));
         let Some(subscription) = metadata.and_then(subscription_of) else {
-            return refuse("The members of the classic group are no consumers.");
+            return refuse("The classic group does not use the consumer protocol type.");
         };
         let assignment = match member.assignment.is_empty() {
             true => Some(ConsumerProtocolAssignment::default()),
@@ -51,7 +51,7 @@ pub(crate) fn convert(group: &Group, topics: &dyn Topics) -> Result<Vec<Convert>
             return refuse("The assignment of the classic group cannot be read.");
         };
         if assignment.user_data.is_some_and(|data| !data.is_empty()) {
-            return refuse("The classic group uses an assignor of its own.");
+            return refuse("The classic group uses a custom assignor.");
         }
         let assigned = assignment.assigned_partitions.iter();
         let assigned = assigned.map(|of| (&*of.topic, &of.partitions[..]));

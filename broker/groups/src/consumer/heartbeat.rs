@@ -34,11 +34,11 @@ pub(crate) const NO_MEMBER: Refusal =
     Refusal(ErrorCode::UNKNOWN_MEMBER_ID, "The group has no such member. It must join again.");
 pub(crate) const UNKNOWN_STATE: Refusal = Refusal(
     ErrorCode::FENCED_MEMBER_EPOCH,
-    "The member is in a state that is not known here. It must join again.",
+    "The member is in an unknown state. It must rejoin the group.",
 );
 const FENCED: Refusal = Refusal(
     ErrorCode::FENCED_MEMBER_EPOCH,
-    "The member is not in this epoch. It must give up its partitions and join again.",
+    "The member epoch does not match. The member must abandon its partitions and rejoin.",
 );
 
 /// Whether a request says what it must.
@@ -67,7 +67,7 @@ pub(crate) fn check(beat: &ConsumerHeartbeat, assignors: &[Assignor]) -> Result<
         return invalid("MemberEpoch can't be less than -2.");
     }
     if epoch == AWAY && request.instance_id.is_none() {
-        return invalid("Only a member with an InstanceId can leave for a while.");
+        return invalid("Only a static member (with an InstanceId) can leave temporarily.");
     }
     if epoch == 0 {
         check_join(request)?;
@@ -75,7 +75,7 @@ pub(crate) fn check(beat: &ConsumerHeartbeat, assignors: &[Assignor]) -> Result<
     let assignor = request.server_assignor.as_ref();
     let is_served = |name: &Str| Assignor::named(name).is_some_and(|one| assignors.contains(&one));
     if !assignor.is_none_or(is_served) {
-        let message = "The group's broker does not have this ServerAssignor.";
+        let message = "The coordinator does not support this ServerAssignor.";
         return Err(Refusal(ErrorCode::UNSUPPORTED_ASSIGNOR, message));
     }
     Ok(())
@@ -272,7 +272,7 @@ impl Edit<'_> {
         if is_member || self.group.members.len() < self.world.configs.all.max_size {
             return Ok(());
         }
-        let message = "The group has as many members as group.consumer.max.size allows.";
+        let message = "The group has reached group.consumer.max.size.";
         Err(Refusal(ErrorCode::GROUP_MAX_SIZE_REACHED, message))
     }
 

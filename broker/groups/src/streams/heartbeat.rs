@@ -61,7 +61,7 @@ const MAX_PROFILE_BYTES: usize = 16 * 1024;
 
 const FENCED: Refusal = Refusal(
     ErrorCode::FENCED_MEMBER_EPOCH,
-    "The member is not in this epoch. It must give up its tasks and join again.",
+    "The member epoch does not match. The member must abandon its tasks and rejoin.",
 );
 
 /// Whether a request says what it must; gives the topology of a member that joins.
@@ -84,14 +84,17 @@ pub(crate) fn check(request: &Request) -> Result<Option<Topology>, Refusal> {
         (request.rack_id.as_ref().is_some_and(|rack| rack.is_empty()), "RackId can't be empty."),
         (request.instance_id.is_some(), "Streams groups do not support group.instance.id."),
         (request.member_epoch < LEAVING, "MemberEpoch can't be less than -1."),
-        (!matches!(lists, 0 | 3), "ActiveTasks, StandbyTasks and WarmupTasks come together."),
+        (
+            !matches!(lists, 0 | 3),
+            "ActiveTasks, StandbyTasks and WarmupTasks must be set together.",
+        ),
         (warmup.is_some_and(|tasks| tasks > 0), "Streams groups do not support WarmupTasks."),
         (tasks > MAX_TASKS, "The member names more tasks than a group can have."),
         (has_long_id, "The SubtopologyId of a task exceeds 255 bytes."),
         (profile_bytes(request) > MAX_PROFILE_BYTES, "The member's ids and tags exceed 16 KiB."),
-        (joins != request.topology.is_some(), "A Topology comes with a join, and only with it."),
-        (joins && request.rebalance_timeout_ms < 0, "A member joins with a RebalanceTimeoutMs."),
-        (joins && (lists == 0 || tasks > 0), "A member joins with empty lists of tasks."),
+        (joins != request.topology.is_some(), "Topology must be set when joining, and only then."),
+        (joins && request.rebalance_timeout_ms < 0, "RebalanceTimeoutMs must be set when joining."),
+        (joins && (lists == 0 || tasks > 0), "Task lists must be empty when joining."),
     ];
     if let Some((_, message)) = faults.into_iter().find(|(is_so, _)| *is_so) {
         return Err(Refusal(ErrorCode::INVALID_REQUEST, message));
@@ -198,7 +201,7 @@ impl Edit<'_> {
     ) -> Result<(), Refusal> {
         let (known, settings) = (self.group.members.get(id), self.world.settings);
         if known.is_none() && self.group.members.len() >= settings.max_size {
-            let message = "The group has as many members as group.streams.max.size allows.";
+            let message = "The group has reached group.streams.max.size.";
             return Err(Refusal(ErrorCode::GROUP_MAX_SIZE_REACHED, message));
         }
         let has_moved = known.is_some_and(|known| is_in_other_process(known, request));

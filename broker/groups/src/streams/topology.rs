@@ -108,7 +108,7 @@ fn check(of: &Subtopology) -> Result<(), Refusal> {
         return invalid("A subtopology reads no topic.");
     }
     if of.state_changelog_topics.iter().any(|topic| topic.partitions != 0) {
-        return invalid("A changelog topic can't have a number of partitions of its own.");
+        return invalid("A changelog topic can't specify a partition count.");
     }
     if of.repartition_source_topics.iter().any(|topic| topic.partitions < 0) {
         return invalid("A repartition topic can't have a negative number of partitions.");

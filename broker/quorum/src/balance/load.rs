@@ -202,7 +202,7 @@ impl Loads {
     /// copies the text into a status, and looks at an object again whenever its status changes.
     pub(super) fn why_not_to(&self, id: i32) -> String {
         match self.headrooms.get(&id) {
-            None => format!("broker {id} did not say how much room its disk has"),
+            None => format!("broker {id} did not report its free disk space"),
             Some(headroom) => format!(
                 "the disk of broker {id} would have less free than the headroom of {} MiB; \
                  enlarge the volumes, add brokers, or shorten retention",

@@ -47,7 +47,10 @@ impl Traffic {
         if !silent.is_empty() {
             let named = silent.iter().take(MAX_NAMED).map(String::as_str).collect::<Vec<_>>();
             let more = if silent.len() > MAX_NAMED { " and others" } else { "" };
-            return Self::without(format!("broker {}{more} did not tell it", named.join(", ")));
+            return Self::without(format!(
+                "broker {}{more} did not report traffic",
+                named.join(", ")
+            ));
         }
         let led = image.topics().iter().flat_map(|topic| topic.iter());
         let led = led.filter(|(_, partition)| image.is_active(partition.leader)).count();
@@ -58,7 +61,7 @@ impl Traffic {
             ));
         }
         let note = (missing > 0).then(|| {
-            format!("{missing} partitions count as without traffic: they are not measured yet")
+            format!("{missing} partitions are treated as idle: they are not measured yet")
         });
         Self { rates, note }
     }

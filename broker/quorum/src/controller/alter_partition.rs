@@ -64,7 +64,7 @@ pub enum IsrError {
     #[error("the ISR {0:?} is not possible")]
     Invalid(Vec<i32>),
     /// A member is fenced, about to stop, or has registered anew.
-    #[error("replica {0} may not be in sync now")]
+    #[error("replica {0} is not eligible for the ISR")]
     Ineligible(i32),
 }
 

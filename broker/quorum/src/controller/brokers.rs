@@ -43,7 +43,8 @@ pub enum RegisterError {
     NegativeId(i32),
     /// Another process with that id is alive.
     #[error(
-        "another broker is registered as node {0}, with another data folder, and it is alive; give each broker an id of its own"
+        "a live broker with a different data directory is already registered as node {0}; give \
+         each broker a unique id"
     )]
     Duplicate(i32),
     /// It is of a version that does not know a feature that the cluster uses.

@@ -17,11 +17,11 @@ use crate::record::MetadataRecord;
 const HASHED: [(&str, &str); 2] = [
     (
         "__consumer_offsets",
-        "consumer groups are found by it, and would lose their committed offsets",
+        "it maps consumer groups to partitions, so they would lose their committed offsets",
     ),
     (
         TRANSACTIONS_TOPIC,
-        "transactional ids are found by it, and their open transactions would never end",
+        "it maps transactional ids to partitions, so their open transactions would never end",
     ),
 ];
 
@@ -79,7 +79,8 @@ pub enum PartitionsError {
     },
     /// More than one request, or the cluster, may have.
     #[error(
-        "{wanted} partitions are more than may be created at once ({MAX_PARTITIONS_PER_REQUEST}) or exist ({MAX_PARTITIONS})."
+        "{wanted} partitions exceed the limit per request ({MAX_PARTITIONS_PER_REQUEST}) or in \
+         total ({MAX_PARTITIONS})."
     )]
     TooMany {
         /// Partitions wanted.

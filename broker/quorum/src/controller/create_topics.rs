@@ -67,7 +67,8 @@ pub enum CreateTopicError {
     NotPositive,
     /// More than one request, or the cluster, may have.
     #[error(
-        "{wanted} partitions are more than may be created at once ({MAX_PARTITIONS_PER_REQUEST}) or exist ({MAX_PARTITIONS})."
+        "{wanted} partitions exceed the limit per request ({MAX_PARTITIONS_PER_REQUEST}) or in \
+         total ({MAX_PARTITIONS})."
     )]
     TooMany {
         /// Partitions wanted.

@@ -26,7 +26,7 @@ pub enum ElectError {
     #[error("No such topic or partition.")]
     Unknown,
     /// The preferred replica leads already; or there is a leader, so none has to be elected uncleanly.
-    #[error("The leader is as wanted already.")]
+    #[error("Leader election is not needed.")]
     NotNeeded,
     /// The preferred replica is not in sync or not there.
     #[error("The preferred leader was not available.")]

@@ -49,7 +49,7 @@ pub enum HeartbeatError {
     #[error("broker {0} has registered again since epoch {1}")]
     StaleEpoch(i32, i64),
     /// Features are on that its registration does not name: it must say anew what it supports.
-    #[error("broker {0} has registered before features were turned on that it may not know")]
+    #[error("broker {0} registered before features that it may not support were enabled")]
     OldFeatures(i32),
 }
 

@@ -21,7 +21,7 @@ pub struct ProducerIdBlock {
 
 /// All 2⁶³ ids are used up.
 #[derive(Debug, Error, Clone, Copy, PartialEq, Eq)]
-#[error("all producer ids are used up")]
+#[error("producer ids are exhausted")]
 pub struct ProducerIdError;
 
 impl Command for AllocateProducerIds {

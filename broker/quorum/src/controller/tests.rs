@@ -346,7 +346,7 @@ fn configs_are_set_appended_subtracted_and_deleted() {
     for (changes, code) in table {
         assert_eq!(world.alter(&t, changes).unwrap_err().code(), code, "{changes:?}");
     }
-    assert_eq!(value(&world, "list").unwrap(), "y", "a refused change changes nothing");
+    assert_eq!(value(&world, "list").unwrap(), "y", "a rejected change has no effect");
 }
 
 #[test]

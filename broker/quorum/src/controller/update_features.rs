@@ -67,7 +67,7 @@ pub enum FeatureError {
         max: i16,
     },
     /// A lower level than now, which was not said to be meant.
-    #[error("{name} is at level {now}; a downgrade to {level} must be asked for as one")]
+    #[error("{name} is at level {now}; lowering it to {level} requires a downgrade request")]
     Downgrade {
         /// The feature.
         name: String,
@@ -77,9 +77,7 @@ pub enum FeatureError {
         level: i16,
     },
     /// A higher level than now, as a downgrade.
-    #[error(
-        "{name} is at level {now}; {level} is higher, so it cannot be asked for as a downgrade"
-    )]
+    #[error("{name} is at level {now}; cannot downgrade to the higher level {level}")]
     NotLower {
         /// The feature.
         name: String,
@@ -100,9 +98,11 @@ pub enum FeatureError {
     },
     /// Versions without transactions would take what was aborted for committed.
     #[error(
-        "{TRANSACTIONS} is needed to read what this cluster has: a version without transactions takes aborted offsets and records for \
-         committed ones, so consumers may skip records. To go back to one all the same, end all transactional producers and their \
-         transactions, then ask for an unsafe downgrade (kafka-features.sh downgrade --unsafe --feature {TRANSACTIONS}=0)"
+        "{TRANSACTIONS} is needed to read this cluster's data: a version without transactions \
+         treats aborted offsets and records as committed, so consumers may skip records. To \
+         downgrade anyway, stop all transactional producers and end their transactions, then \
+         request an unsafe downgrade (kafka-features.sh downgrade --unsafe --feature \
+         {TRANSACTIONS}=0)"
     )]
     TransactionsUsed,
     /// The request names a feature twice.

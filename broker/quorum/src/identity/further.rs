@@ -9,7 +9,7 @@ use super::{FILE_NAME, Identity, IdentityError, parse};
 use crate::controller::Entropy;
 
 /// A replica is found by the directory that was noted for it: two of one id would be taken for each other.
-const COPY_OF_FIRST: &str = "it has the directory.id of the node's first log directory, as a copy of it has: name an empty directory";
+const COPY_OF_FIRST: &str = "it has the same directory.id as the node's first log directory and may be a copy: use an empty directory";
 
 impl Identity {
     /// Whether a directory can be a further one of this node, whose first directory's `self` is: it is nobody else's. Changes nothing.
@@ -46,7 +46,8 @@ impl Identity {
             let found = parse(&path, &String::from_utf8_lossy(&bytes))?;
             if mark == FolderMark::Copy {
                 tracing::warn!(
-                    "{} looks like a copy: its replicas are filled from the other brokers before they count as in sync",
+                    "{} looks like a copy: its replicas must catch up from other brokers before \
+                     they rejoin the ISR",
                     dir.display()
                 );
             } else {

@@ -84,7 +84,7 @@ pub enum ApplyError {
     #[error("topic `{0}` does not exist")]
     UnknownTopicName(String),
     /// A topic of that name exists.
-    #[error("topic `{0}` exists already")]
+    #[error("topic `{0}` already exists")]
     DuplicateTopic(String),
     /// Partitions come in order, from 0.
     #[error("topic {topic_id} has {have} partitions, partition {partition} is out of order")]

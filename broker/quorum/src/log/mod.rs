@@ -113,7 +113,7 @@ pub enum LogError {
         source: ApplyError,
     },
     /// The records cannot be written as a frame.
-    #[error("metadata records of {0} bytes are more than a frame holds")]
+    #[error("metadata records of {0} bytes exceed the maximum frame size")]
     TooLarge(usize),
     /// A frame that does not continue the log.
     #[error(
@@ -129,7 +129,8 @@ pub enum LogError {
     },
     /// What is committed cannot be cut off.
     #[error(
-        "a metadata log cannot be cut at {offset}: no frame ends there, or the snapshot at {snapshot} has it"
+        "cannot truncate the metadata log at {offset}: no frame ends there, or the snapshot at \
+         {snapshot} covers it"
     )]
     Truncate {
         /// Where the cut was to be.

@@ -191,7 +191,8 @@ fn read_log(
             frame::Found::Frame { first_offset, epoch: of, payload, len } => {
                 if first_offset != content.next_offset || of < epoch {
                     let wanted = content.next_offset;
-                    let why = format!("record {first_offset} of epoch {of} where {wanted} belongs");
+                    let why =
+                        format!("found record {first_offset} of epoch {of}, expected {wanted}");
                     return Err(corrupt(at, why));
                 }
                 epoch = of;
@@ -216,8 +217,8 @@ fn read_log(
 /// What a person may know, and the file does not say.
 fn unfinished(path: &Path, at: usize) -> String {
     format!(
-        "if the power failed while an earlier version ran here, this is only an unfinished write, and to cut it off is enough: \
-         `truncate -s {at} {}`",
+        "if the power failed while an earlier version was running, this is only an incomplete \
+         write and can be truncated: `truncate -s {at} {}`",
         path.display()
     )
 }

@@ -70,7 +70,7 @@ pub(super) fn decode(path: &Path, bytes: &[u8]) -> Result<Snapshot, LogError> {
             *at += len;
             Ok(payload)
         }
-        frame::Found::End => Err(corrupt(*at, "the snapshot is not whole".to_owned())),
+        frame::Found::End => Err(corrupt(*at, "the snapshot is incomplete".to_owned())),
         frame::Found::Broken(why) => Err(corrupt(*at, why.to_owned())),
     };
     let payload = next(&mut at)?;

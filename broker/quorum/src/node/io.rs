@@ -77,7 +77,7 @@ pub enum ChangeVotersError {
         leader: Option<i32>,
     },
     /// The change before is not committed yet, or the leader has not committed anything in its epoch.
-    #[error("another change of the voters, or an election, is not finished")]
+    #[error("another voter change or an election is in progress")]
     Busy,
     /// A voter with this node id is in the set.
     #[error("voter {0} is in the set already; remove it first")]
@@ -93,11 +93,11 @@ pub enum ChangeVotersError {
     #[error("voter {0} has not fetched yet, so its directory id is not known")]
     UnknownDirectory(i32),
     /// The node is no controller: as a voter it would always be missing.
-    #[error("node {0} never votes; start it with `controller` in process.roles first")]
+    #[error("node {0} cannot be a voter; start it with `controller` in process.roles first")]
     NeverVotes(i32),
     /// Too few voters of the new set keep up: it could commit nothing, not even itself.
     #[error(
-        "{live} voters that keep up would be left, the quorum would need {needed}; repair the others first"
+        "{live} caught-up voters would remain, but the quorum needs {needed}; repair the others first"
     )]
     NoMajority {
         /// How many keep up.

@@ -89,8 +89,8 @@ pub enum NodeError {
     },
     /// This replica has begun a metadata log for a cluster that has one.
     #[error(
-        "node {node} has metadata of this cluster that this node has never seen, although this node began the metadata log: \
-         {SECOND_LOG}"
+        "node {node} has metadata of this cluster that this node has never seen, although this \
+         node created the metadata log: {SECOND_LOG}"
     )]
     SecondLog {
         /// Who has it.
@@ -99,10 +99,10 @@ pub enum NodeError {
 }
 
 /// What has happened when logs contradict each other, and what to do.
-const SECOND_LOG: &str = "a voter has lost its disk, or an older one was put in its place, and it went on (or began a second \
-    log) as if nothing were missing. Nothing is cut off here. Find out which nodes have the right metadata, \
-    and let the others join them anew: stop each, give it an empty data folder (or remove meta.properties and \
-    __cluster_metadata from its own, both), and start it with --join-only";
+const SECOND_LOG: &str = "a voter lost its disk or was restored from an older one, and continued (or began a second log) \
+ without detecting the loss. Nothing has been truncated. Find out which nodes have the correct \
+ metadata, and rejoin the others: stop each, give it an empty data directory (or remove both \
+ meta.properties and __cluster_metadata), and start it with --join-only";
 
 /// A replica of the metadata.
 #[derive(Debug)]
@@ -298,7 +298,7 @@ impl QuorumNode {
     /// Decides a command on the newest image, and appends its records.
     fn propose(&mut self, proposal: Proposal, entropy: &mut dyn Entropy) {
         if self.active.is_full() {
-            let error = "too many changes wait to be committed".to_owned();
+            let error = "too many uncommitted changes".to_owned();
             return self.done.push(proposal.refuse(ProposeError::Log(error)));
         }
         let leader = self.raft.leader();

@@ -36,7 +36,7 @@ pub enum OpenError {
         why: String,
     },
     /// Files of the replica are gone, or older ones were put in their place: the other nodes count on what was in them.
-    #[error("{} is not whole: {missing}; {JOIN_ANEW}", dir.display())]
+    #[error("{} is incomplete: {missing}; {JOIN_ANEW}", dir.display())]
     NotWhole {
         /// The folder.
         dir: PathBuf,
@@ -87,7 +87,7 @@ impl QuorumNode {
         let mut found = state_file::read(&*disk, dir)?;
         if !had_log && found.is_some_and(|state| state.hard.epoch > 0) {
             // The log is there before any epoch is.
-            let missing = "the metadata log is gone".to_owned();
+            let missing = "the metadata log is missing".to_owned();
             return Err(OpenError::NotWhole { dir: dir.to_owned(), missing });
         }
         if !had_log && founding == Founding::Forbidden {
@@ -157,7 +157,7 @@ fn missing(state: Option<&SavedState>, log: &MetadataLog) -> Option<String> {
     let (epoch, end) = (log.last_epoch(), log.next_offset());
     let file = state_file::FILE_NAME;
     match state {
-        None if epoch > 0 => Some(format!("the metadata log has records, but {file} is gone")),
+        None if epoch > 0 => Some(format!("the metadata log has records, but {file} is missing")),
         Some(state) if state.hard.epoch < epoch => {
             let old = state.hard.epoch;
             Some(format!("{file} is of epoch {old}, older than the metadata log's {epoch}"))

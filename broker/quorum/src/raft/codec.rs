@@ -185,7 +185,7 @@ impl Response {
                 bytes: Bytes::copy_from_slice(input.bytes(MAX_MESSAGE_BYTES)?),
             },
             4 => Answer::Refused(Refusal::of(input.u8()?)?),
-            _ => return Err(CodecError::Malformed("an unknown answer")),
+            _ => return Err(CodecError::Malformed("an unknown response")),
         };
         input.end()?;
         Ok(Response { from, epoch, leader, answer })
@@ -213,7 +213,7 @@ impl Refusal {
             Refusal::UnknownSnapshot,
             Refusal::Invalid,
         ];
-        all.get(usize::from(code)).copied().ok_or(CodecError::Malformed("an unknown refusal"))
+        all.get(usize::from(code)).copied().ok_or(CodecError::Malformed("an unknown error code"))
     }
 }
 
@@ -265,13 +265,13 @@ impl<'a> Reader<'a> {
 
     fn take(&mut self, len: usize) -> Result<&'a [u8], CodecError> {
         let (head, rest) =
-            self.0.split_at_checked(len).ok_or(CodecError::Malformed("it ends early"))?;
+            self.0.split_at_checked(len).ok_or(CodecError::Malformed("unexpected end of input"))?;
         self.0 = rest;
         Ok(head)
     }
 
     fn array<const N: usize>(&mut self) -> Result<[u8; N], CodecError> {
-        self.take(N)?.try_into().map_err(|_| CodecError::Malformed("it ends early"))
+        self.take(N)?.try_into().map_err(|_| CodecError::Malformed("unexpected end of input"))
     }
 
     fn u8(&mut self) -> Result<u8, CodecError> {
@@ -320,12 +320,12 @@ impl<'a> Reader<'a> {
             }
             1 => Fetched::Diverging { epoch: self.epoch()?, end_offset: self.u64()? },
             2 => Fetched::Snapshot { offset: self.u64()?, epoch: self.epoch()? },
-            _ => return Err(CodecError::Malformed("an unknown kind of fetch answer")),
+            _ => return Err(CodecError::Malformed("an unknown fetch response type")),
         })
     }
 
     fn end(&self) -> Result<(), CodecError> {
-        if self.0.is_empty() { Ok(()) } else { Err(CodecError::Malformed("something follows it")) }
+        if self.0.is_empty() { Ok(()) } else { Err(CodecError::Malformed("trailing bytes")) }
     }
 }
 

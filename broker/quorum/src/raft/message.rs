@@ -153,13 +153,13 @@ pub enum Refusal {
     #[error("the request comes from another cluster")]
     OtherCluster,
     /// The request is meant for another disk of this node, or this node never votes.
-    #[error("this is not the replica that was meant")]
+    #[error("the request is addressed to another replica")]
     OtherReplica,
     /// The receiver leads nothing.
     #[error("not the leader")]
     NotLeader,
     /// The sender's epoch is over.
-    #[error("the epoch is over")]
+    #[error("the epoch is stale")]
     StaleEpoch,
     /// The snapshot is not there, or no longer.
     #[error("no such snapshot")]

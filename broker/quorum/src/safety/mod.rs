@@ -63,7 +63,7 @@ impl std::fmt::Display for Reason {
             }
             Reason::Quorum { left, needed } => write!(
                 f,
-                "{left} voters of the metadata quorum that keep up would be left, it needs {needed}"
+                "{left} caught-up voters of the metadata quorum would remain, it needs {needed}"
             ),
             Reason::UnknownBroker(id) => write!(f, "broker {id} is not registered"),
         }

@@ -426,7 +426,9 @@ impl World {
                 return Err(format!("node {id}: high watermark {mark} is past the log's end"));
             }
             if mark > end {
-                return Err(format!("node {id} believes in {mark}, which nobody has committed"));
+                return Err(format!(
+                    "node {id} has high watermark {mark}, which was never committed"
+                ));
             }
         }
         Ok(())

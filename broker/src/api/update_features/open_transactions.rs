@@ -34,7 +34,7 @@ pub(super) async fn refusal(
     let is_up = |id: i32| image.broker(id).is_some_and(|leader| !leader.fenced);
     if let Some((index, _)) = topic.iter().find(|(_, partition)| !is_up(partition.leader)) {
         return Some(format!(
-            "{TRANSACTIONS_TOPIC}-{index} has no leader that could say which transactions are open"
+            "cannot list open transactions: {TRANSACTIONS_TOPIC}-{index} has no leader"
         ));
     }
     let leaders: BTreeSet<i32> = topic.iter().map(|(_, partition)| partition.leader).collect();
@@ -57,8 +57,7 @@ async fn open_at(
         state_filters: states.map(|state| state.name().into()).collect(),
         ..Default::default()
     };
-    let unknown =
-        |why: String| format!("broker {node} does not say which transactions are open: {why}");
+    let unknown = |why: String| format!("cannot list open transactions on broker {node}: {why}");
     let listed = if node == cluster.node_id {
         transactions.list(&request, |_| true)
     } else {
@@ -79,8 +78,9 @@ fn described(mut open: Vec<Str>) -> Option<String> {
     };
     (!open.is_empty()).then(|| {
         format!(
-            "transactions are open, which an earlier version would take for committed: {named}{more}; stop their producers, and wait until \
-             kafka-transactions.sh list shows none as Ongoing, PrepareCommit or PrepareAbort"
+            "transactions are open, which an earlier version would treat as committed: \
+             {named}{more}; stop their producers, and wait until kafka-transactions.sh list \
+             shows none as Ongoing, PrepareCommit or PrepareAbort"
         )
     })
 }

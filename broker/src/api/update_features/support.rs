@@ -44,7 +44,8 @@ async fn lacking(cluster: &Cluster, node: i32, raised: &[&FeatureUpdate]) -> Opt
             Ok(features) => Arc::new(features),
             Err(error) => {
                 return Some(format!(
-                    "node {node} does not say what it supports ({error}); start it, or unregister it if it is gone for good"
+                    "node {node} did not report its supported features ({error}); start it, or \
+                     unregister it if it was removed permanently"
                 ));
             }
         },

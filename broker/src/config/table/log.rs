@@ -78,7 +78,13 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         default: Some("false"),
         valid: Any,
         update: ClusterWide,
-        doc: "Whether the broker decompresses every produced batch and checks its records, as Apache Kafka does. If false, it believes the header of a compressed batch, unless that cannot be right, the topic is compacted, or another config asks for the records: a producer that writes a wrong newest timestamp into its headers then has its records found and deleted by that time. If true, they are corrected, and producing compressed data costs the broker several times the processor time. Batches that are not compressed are always checked. This configuration is not in Apache Kafka.",
+        doc: "Whether the broker decompresses every produced batch and validates its records, as \
+         Apache Kafka does. If false, it trusts the header of a compressed batch, unless the \
+         header is implausible, the topic is compacted, or another config requires the records. \
+         A wrong maximum timestamp in the header is then used for lookups and retention. If \
+         true, the header is corrected, and compressed batches cost the broker several times the \
+         CPU time. Uncompressed batches are always validated. This configuration is not in \
+         Apache Kafka.",
     },
     ConfigDef {
         name: "log.cleaner.backoff.ms",
@@ -198,7 +204,9 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         default: None,
         valid: Any,
         update: ReadOnly,
-        doc: "A comma-separated list of the directories where the log data is stored. If not set, the value in log.dir is used. The data folder (--data-dir) has to be among them: it is the first one, and has the metadata.",
+        doc: "A comma-separated list of the directories where the log data is stored. If not set, the \
+         value in log.dir is used. The list must include the data directory (--data-dir), which \
+         is the first log directory and holds the metadata.",
     },
     // Not in Kafka.
     ConfigDef {
@@ -207,7 +215,12 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         default: Some("true"),
         valid: Any,
         update: ClusterWide,
-        doc: "Whether a record counts as held by this broker only when it is on its disk (fdatasync, shared by all requests that arrive meanwhile). If true, a record is acknowledged under acks=all, and shown to consumers, only then, so that nothing acknowledged is lost when the power fails. If false, it is enough that the operating system has it, as in Apache Kafka: faster, and safe against a crash of the process but not of the machine. This configuration is not in Apache Kafka.",
+        doc: "Whether a record counts as replicated to this broker only after it is flushed to disk \
+         (one fdatasync is shared by concurrent requests). If true, a record is acknowledged \
+         under acks=all and visible to consumers only after the flush, so acknowledged records \
+         survive a power failure. If false, a write to the page cache is enough, as in Apache \
+         Kafka: this is faster, and survives a crash of the process but not of the machine. This \
+         configuration is not in Apache Kafka.",
     },
     ConfigDef {
         name: "log.flush.interval.messages",
@@ -231,7 +244,9 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         default: Some("60000"),
         valid: AtLeast(0),
         update: ReadOnly,
-        doc: "The frequency with which we update the persistent record of the last flush which acts as the log recovery point. What is in memory is flushed for that. If it is 0, this is done when the broker stops.",
+        doc: "The frequency with which we update the persistent record of the last flush which acts \
+         as the log recovery point. Each update flushes the logs. If it is 0, this is done when \
+         the broker stops.",
     },
     ConfigDef {
         name: "log.flush.scheduler.interval.ms",

@@ -141,7 +141,9 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         default: Some("2147483647"),
         valid: AtLeast(1),
         update: ClusterWide,
-        doc: "The maximum connection creation rate we allow in the broker, a second. After a quiet time as many may come at once; further ones wait, or are closed where that would take more than 10 seconds.",
+        doc: "The maximum number of new connections per second in the broker. A burst of the same \
+         size is allowed after an idle period. Further connections are delayed, or closed if the \
+         delay would exceed 10 seconds.",
     },
     ConfigDef {
         name: "max.connections",
@@ -181,7 +183,7 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         default: Some("2000"),
         valid: AtLeast(1),
         update: ReadOnly,
-        doc: "The maximum number of partitions that one answer to DescribeTopicPartitions holds.",
+        doc: "The maximum number of partitions in one DescribeTopicPartitions response.",
     },
     ConfigDef {
         name: "metric.reporters",
@@ -254,7 +256,9 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         default: Some("268435456"),
         valid: Any,
         update: ReadOnly,
-        doc: "The memory for requests above 64 KiB that are being received, on all connections together. Connections that need more are not read until there is room. -1 sets no limit, which is the default of Apache Kafka.",
+        doc: "The total memory, across all connections, for incoming requests larger than 64 KiB. \
+         Connections that need more are not read until memory is available. -1 sets no limit, \
+         which is the default of Apache Kafka.",
     },
     ConfigDef {
         name: "queued.max.requests",
@@ -287,7 +291,12 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         default: Some("9223372036854775807"),
         valid: AtLeast(0),
         update: ClusterWide,
-        doc: "The upper bound (bytes/sec) of what this broker takes, and of what it sends, for replicas that a reassignment is adding, until they are in sync. It holds for every reassignment, whoever asked for it: the moves by which the operator fills new brokers and empties those that go need no lists of throttled replicas. A replica that is also throttled by leader.replication.throttled.rate or follower.replication.throttled.rate keeps to both. This configuration is not in Apache Kafka.",
+        doc: "The upper bound (bytes/sec) on this broker's inbound and on its outbound traffic for \
+         replicas that a reassignment is adding, until they are in sync. It applies to every \
+         reassignment, including those that the operator starts when scaling, and needs no lists \
+         of throttled replicas. A replica that is also throttled by \
+         leader.replication.throttled.rate or follower.replication.throttled.rate is subject to \
+         both limits. This configuration is not in Apache Kafka.",
     },
     ConfigDef {
         name: "replica.alter.log.dirs.io.max.bytes.per.second",

@@ -150,7 +150,13 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         default: Some("true"),
         valid: Any,
         update: ReadOnly,
-        doc: "Whether this node may begin the metadata log of a new cluster when its data folder is empty. The permission is used once: a folder that has been started is never taken for empty again. If false, a node without metadata looks for its cluster at controller.quorum.voters and controller.quorum.bootstrap.servers, and takes the metadata from the leader. Set it to false before a node of an existing cluster starts with an empty folder: a node that is the only one in controller.quorum.voters would begin a second cluster otherwise. This configuration is not in Apache Kafka.",
+        doc: "Whether this node may bootstrap a new cluster when its data directory is empty. This \
+         applies only once: a directory that has been used is never treated as empty again. If \
+         false, a node without metadata looks for its cluster at controller.quorum.voters and \
+         controller.quorum.bootstrap.servers, and fetches the metadata from the leader. Set it \
+         to false before starting a node of an existing cluster with an empty directory: \
+         otherwise a node that is the only entry in controller.quorum.voters would bootstrap a \
+         second cluster. This configuration is not in Apache Kafka.",
     },
     ConfigDef {
         name: "controller.quorum.request.timeout.ms",

@@ -14,7 +14,7 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         default: Some("false"),
         valid: Any,
         update: ReadOnly,
-        doc: "Whether everybody may do everything with a resource that no ACL is about. If false, only super users may.",
+        doc: "Whether all users may access a resource that has no matching ACL. If false, only super users may.",
     },
     ConfigDef {
         name: "authorizer.class.name",
@@ -463,7 +463,9 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         default: None,
         valid: Any,
         update: ReadOnly,
-        doc: "The SCRAM users that a cluster begins with, as for --add-scram, with semicolons between them: SCRAM-SHA-512=[name=admin,password=secret]. They are added once in the cluster's life. This configuration is not in Apache Kafka.",
+        doc: "A semicolon-separated list of the cluster's initial SCRAM users, in the format of \
+         --add-scram: SCRAM-SHA-512=[name=admin,password=secret]. They are added only once per \
+         cluster. This configuration is not in Apache Kafka.",
     },
     ConfigDef {
         name: "sasl.server.callback.handler.class",
@@ -512,7 +514,9 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         default: Some("false"),
         valid: Any,
         update: ReadOnly,
-        doc: "Whether a listener with TLS also serves connections without it, as User:ANONYMOUS. Set for the inter-broker listener, links to other nodes also fall back to plain text: so a running cluster changes to TLS on the same port.",
+        doc: "Whether a TLS listener also accepts plaintext connections, as User:ANONYMOUS. If set \
+         for the inter-broker listener, connections to other nodes also fall back to plaintext. \
+         Use it to migrate a running cluster to TLS on the same port.",
     },
     ConfigDef {
         name: "ssl.allow.san.changes",
@@ -697,6 +701,7 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         default: Some(""),
         valid: Any,
         update: ReadOnly,
-        doc: "The principals that may do everything, whatever the ACLs say, with semicolons between them: `User:admin;User:broker`. The principals of all brokers and controllers must be among them.",
+        doc: "A semicolon-separated list of principals that bypass ACLs: `User:admin;User:broker`. It \
+         must include the principals of all brokers and controllers.",
     },
 ];

@@ -25,8 +25,8 @@ pub enum NotesError {
     Disk(#[from] DiskError),
     /// The file says something else.
     #[error(
-        "{} (line {line}) does not say which replicas are in which directory: restore it; without it, give this node an empty data folder, \
-         so that it is filled from the others",
+        "{} (line {line}) is not a valid map of replicas to log directories: restore it, or give \
+         this node an empty data directory so that it replicates from the others",
         path.display()
     )]
     Malformed {

@@ -39,7 +39,7 @@ pub(super) enum Step {
 enum CopyError {
     #[error("cannot read the log")]
     Read(#[from] ReadError),
-    #[error("the log holds a batch that is none: {0}")]
+    #[error("the log contains an invalid batch: {0}")]
     Corrupt(#[from] RecordsError),
     #[error("cannot write the copy")]
     Append(#[from] AppendError),
@@ -47,7 +47,7 @@ enum CopyError {
     Open(#[from] OpenError),
     #[error(transparent)]
     Disk(#[from] DiskError),
-    #[error("the log cannot be read whole")]
+    #[error("the log cannot be read completely")]
     Unreadable,
 }
 
@@ -91,7 +91,7 @@ impl Copier {
                 return Step::Waits;
             }
             // The copy holds the room that the partitions there wait for.
-            return self.stay("the other directory is full, or the move was given up");
+            return self.stay("the target directory is full, or the move was cancelled");
         }
         let error = match self.copy(partitions) {
             Ok(step) => {
@@ -269,7 +269,8 @@ impl Copier {
             && let Err(error) = to.log_dir.remove_future(&folder(&self.partition))
         {
             tracing::warn!(
-                "the copy of a log that does not move takes up room until the next start: {error}"
+                "cannot remove the copy left by a cancelled move; it uses disk space until the \
+                 next start: {error}"
             );
         }
     }
@@ -289,7 +290,7 @@ fn remove(from: &super::Directory, partition: &Partition) {
 
 fn report(partition: &Partition, errors: Vec<DiskError>) {
     for error in errors {
-        tracing::error!(%partition, "a log that has moved still takes up room: {error}");
+        tracing::error!(%partition, "cannot remove the original of a moved log: {error}");
     }
 }
 

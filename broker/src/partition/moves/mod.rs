@@ -173,7 +173,7 @@ impl Partitions {
             let (partitions, stop) = (Arc::clone(&self), shutdown.clone());
             let copying = move || partitions.copy_all(&|| stop.is_cancelled());
             if let Err(error) = tokio::task::spawn_blocking(copying).await {
-                tracing::error!(%error, "replicas that were to move stay where they are");
+                tracing::error!(%error, "failed to move replicas between log directories");
             }
         }
     }

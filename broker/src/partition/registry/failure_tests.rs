@@ -98,7 +98,7 @@ fn a_log_that_can_write_no_more_ends_the_process() {
     // Records can be written still, to a file without a name; nothing else can.
     let wait = produce(&partition).unwrap();
     assert_eq!(outcome(&wait), Some(ErrorCode::KAFKA_STORAGE_ERROR));
-    let why = failed.borrow().clone().expect("the disk is taken for failed");
+    let why = failed.borrow().clone().expect("the disk is marked as failed");
     assert!(why.contains("t-0"), "{why}");
 }
 

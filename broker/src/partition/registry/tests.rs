@@ -198,7 +198,7 @@ fn a_write_that_fails_while_a_log_is_opened_ends_the_process() {
     std::fs::create_dir(&checkpoint).unwrap();
     hosted.apply(&image(Uuid([1; 16]), &[NODE]));
     assert_eq!(hosted.get("t", 0).unwrap_err(), ErrorCode::KAFKA_STORAGE_ERROR);
-    let why = failed.borrow().clone().expect("the disk is taken for failed");
+    let why = failed.borrow().clone().expect("the disk is marked as failed");
     assert!(why.contains("recovery-point-offset-checkpoint"), "{why}");
 }
 

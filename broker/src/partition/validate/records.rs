@@ -26,7 +26,7 @@ pub(super) fn check(batch: &Batch, settings: &TopicSettings, now_ms: i64) -> Res
     for (index, record) in (0..).zip(LeanRecords::new(header, &body)) {
         let record = record.map_err(|e| refuse(ErrorCode::INVALID_RECORD, e))?;
         let error = if record.offset_delta != index {
-            Some("its offset is not its place in the batch")
+            Some("its offset does not match its position in the batch")
         } else if settings.compacted && record.key_len.is_none() {
             Some("Compacted topic cannot accept message without key")
         } else if create_time && record.timestamp != NO_TIMESTAMP && record.timestamp < oldest {

@@ -117,7 +117,7 @@ fn control_batches_and_transactions_without_an_id_are_not_for_clients() {
     assert_eq!(passed.bytes(), &transactional);
     let zstd = TopicSettings { compression: Some(Compression::Zstd), ..settings };
     let passed = produced(Some(&transactional), &zstd, with_id, NOW).unwrap();
-    assert!(passed.header().is_transactional(), "compressed anew it is what it was");
+    assert!(passed.header().is_transactional(), "recompression keeps the transactional flag");
 }
 
 #[test]

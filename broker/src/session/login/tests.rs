@@ -23,7 +23,7 @@ impl Accounts for Everybody {
     }
 
     fn ticket(&self, _: &[u8]) -> Result<Step, Refusal> {
-        Err(Refusal::new("", "nobody has a ticket"))
+        Err(Refusal::new("", "no client has a ticket"))
     }
 }
 

@@ -194,5 +194,7 @@ async fn patiently<T>(ask: impl AsyncFn() -> Result<T, ErrorCode>) -> Result<T, 
             }
         }
     };
-    tokio::time::timeout(PATIENCE, answered).await.expect("it has to be asked again and again")
+    tokio::time::timeout(PATIENCE, answered)
+        .await
+        .expect("the request must complete without retries")
 }

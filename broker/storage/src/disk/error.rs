@@ -6,7 +6,7 @@ use thiserror::Error;
 /// [`DiskError::op`] of a failed sync of a file.
 pub(super) const SYNC: &str = "sync";
 /// [`DiskError::op`] of a failed sync of a folder.
-pub(super) const SYNC_DIR: &str = "sync folder";
+pub(super) const SYNC_DIR: &str = "sync directory";
 
 /// What kind of failure a [`DiskError`] is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -84,7 +84,7 @@ impl DiskError {
     /// write, a sync or a rename that fails is the device's word on all of it.
     pub fn leaves_in_doubt(&self) -> bool {
         let concerns_one =
-            matches!(self.op, "open" | "read" | "list" | "look up" | "create folder");
+            matches!(self.op, "open" | "read" | "list" | "look up" | "create directory");
         !concerns_one && !self.is_transient() && self.failure != DiskFailure::NotFound
     }
 }

@@ -61,12 +61,12 @@ impl Disk for OsDisk {
     }
 
     fn create_dir(&self, dir: &Path) -> Result<(), DiskError> {
-        fs::create_dir_all(dir).map_err(|e| DiskError::new("create folder", dir, e))
+        fs::create_dir_all(dir).map_err(|e| DiskError::new("create directory", dir, e))
     }
 
     fn remove_dir(&self, dir: &Path) -> Result<(), DiskError> {
         missing_is_fine(fs::remove_dir_all(dir))
-            .map_err(|e| DiskError::new("remove folder", dir, e))
+            .map_err(|e| DiskError::new("remove directory", dir, e))
     }
 
     fn sync_dir(&self, dir: &Path) -> Result<(), DiskError> {

@@ -33,7 +33,7 @@ impl Reserve {
         let path = path.to_owned();
         let reserve = Self { disk, path, bytes, held: AtomicBool::new(false), on_release };
         if let Err(error) = reserve.fill() {
-            tracing::warn!("no room is kept free for the metadata: {error}");
+            tracing::warn!("cannot reserve disk space for the metadata: {error}");
         }
         Arc::new(reserve)
     }
@@ -63,7 +63,7 @@ impl Reserve {
         (self.on_release)(error);
         let held = self.held.swap(false, Ordering::AcqRel);
         if held {
-            tracing::warn!("{error}; what was kept free for the metadata is used now");
+            tracing::warn!("{error}; releasing the disk space reserved for the metadata");
         }
         held && free(&*self.disk, &self.path).is_ok()
     }

@@ -13,9 +13,9 @@ pub enum OpenError {
     Disk(#[from] DiskError),
     /// Bytes that had been made durable are not what was written.
     #[error(
-        "segment {} is corrupt at byte {position}: {reason}; its partition stays offline, the others go on \
-         (restore the file, or remove the partition's folder and restart: it is filled from other replicas, or is empty if there are \
-         none)",
+        "segment {} is corrupt at byte {position}: {reason}; its partition stays offline, others \
+         are unaffected (restore the file, or remove the partition's directory and restart: it \
+         is then restored from other replicas, or is empty if there are none)",
         path.display()
     )]
     Corrupt {
@@ -44,7 +44,7 @@ pub enum AppendError {
         limit: u32,
     },
     /// An earlier write or sync failed.
-    #[error("the log takes no writes since an earlier disk error")]
+    #[error("the log rejects writes after an earlier disk error")]
     Failed,
     /// The offsets of the batch are not the next ones (a replica's append).
     #[error("a batch with base offset {base_offset} cannot follow offset {end_offset}")]

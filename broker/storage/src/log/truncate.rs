@@ -88,7 +88,7 @@ impl Log {
 
     fn folder_to_cut<'a>(&self, shared: &'a LogShared) -> Result<InFolder<'a>, DiskError> {
         self.writable_folder(shared).ok_or_else(|| {
-            let source = io::Error::other("the log takes no writes any more");
+            let source = io::Error::other("the log no longer accepts writes");
             DiskError::new("truncate", &self.dir, source)
         })
     }
@@ -357,7 +357,9 @@ fn cut_at(segment: &Segment, offset: i64) -> Result<(u64, i64), ReadError> {
 fn unless_full(written: Result<(), DiskError>) -> Result<(), DiskError> {
     match written {
         Err(error) if error.is_transient() => {
-            tracing::warn!("no room for producers and leader epochs before retention: {error}");
+            tracing::warn!(
+                "no disk space to save producer state and leader epochs before retention: {error}"
+            );
             Ok(())
         }
         other => other,

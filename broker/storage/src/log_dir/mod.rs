@@ -101,7 +101,7 @@ impl LogDir {
         let known = Known::read(&*disk, path)?;
         for name in disk.list(path)?.iter().filter(|name| name.ends_with(DELETE_SUFFIX)) {
             if let Err(error) = disk.remove_dir(&path.join(name)) {
-                tracing::error!("a deleted partition still takes up room: {error}");
+                tracing::error!("cannot remove the files of a deleted partition: {error}");
             }
         }
         // From here on a crash is unclean.
@@ -296,7 +296,7 @@ impl LogDir {
             let topic_id = match self.topic_id(&self.folder(&topic, partition)) {
                 Err(error) if error.source.kind() == ErrorKind::NotADirectory => continue,
                 Err(error) if !error.is_transient() && !error.leaves_in_doubt() => {
-                    tracing::error!("this folder goes by its name: {error}");
+                    tracing::error!("identifying this directory by its name only: {error}");
                     None
                 }
                 read => read?,

@@ -53,7 +53,7 @@ pub enum SequenceError {
         producer_id: i64,
     },
     /// A batch of a transaction that does not run here, and that was not verified (INVALID_TXN_STATE).
-    #[error("the partition takes part in no running transaction of producer {producer_id}")]
+    #[error("the partition is not part of an ongoing transaction of producer {producer_id}")]
     NoTransaction {
         /// The producer.
         producer_id: i64,

@@ -129,7 +129,10 @@ fn an_error_that_one_flush_hears_of_fails_all_that_began_after_it() {
                 for _ in 0..FLUSHES {
                     let is_lost = lost.load(Ordering::SeqCst);
                     let ok = plan.run().is_ok();
-                    assert!(!(is_lost && ok), "round {round}: lost records are taken for durable");
+                    assert!(
+                        !(is_lost && ok),
+                        "round {round}: lost records are reported as durable"
+                    );
                     succeeded += usize::from(ok);
                 }
                 succeeded

@@ -55,7 +55,7 @@ impl Report {
         let same = self.count(|outcome| *outcome == Outcome::Same);
         writeln!(
             to,
-            "{create} to create, {change} to change, {same} as described, {refused} refused; nothing is deleted"
+            "{create} to create, {change} to change, {same} unchanged, {refused} rejected; nothing is deleted"
         )
     }
 }
@@ -78,15 +78,13 @@ mod tests {
         assert!(!report.has_changes() && !report.is_refused());
         report.add(topic("b"), Outcome::Change(vec!["retention.ms: 1 -> 2".into()]));
         report.add(topic("c"), Outcome::Refused("t.yaml:3: no\n! Topic/x\r".into()));
-        report.add("Cluster/d".into(), Outcome::NotCompared("nobody shows it".into()));
+        report.add("Cluster/d".into(), Outcome::NotCompared("not visible".into()));
         assert!(report.has_changes() && report.is_refused());
         let mut text = Vec::new();
         report.write(&mut text).unwrap();
         assert_eq!(
             String::from_utf8(text).unwrap(),
-            "~ Topic/b\n    retention.ms: 1 -> 2\n! Topic/c\n    t.yaml:3: no\n    ! Topic/x\\r\n\
-             ? Cluster/d (not compared: nobody shows it)\n\
-             0 to create, 1 to change, 1 as described, 1 refused; nothing is deleted\n"
+            "~ Topic/b\n    retention.ms: 1 -> 2\n! Topic/c\n    t.yaml:3: no\n    ! Topic/x\\r\n? Cluster/d (not compared: not visible)\n0 to create, 1 to change, 1 unchanged, 1 rejected; nothing is deleted\n"
         );
     }
 }

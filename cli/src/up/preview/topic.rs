@@ -59,14 +59,14 @@ fn impossible(
     let there = seen.map_or(0, |seen| seen.partitions.len());
     if wanted(spec.partitions) < there {
         let text = format!(
-            "the topic has {there} partitions and Kafka cannot remove any; write {there} or make another topic"
+            "the topic has {there} partitions and Kafka cannot remove any; use {there} or create another topic"
         );
         return Some(("partitions", text));
     }
     let replicas = spec.replicas?;
     if wanted(replicas) > brokers {
         let text = format!(
-            "{replicas} replicas need as many brokers and there are {brokers}; add brokers or write fewer"
+            "{replicas} replicas need as many brokers and there are {brokers}; add brokers or use fewer replicas"
         );
         return Some(("replicas", text));
     }

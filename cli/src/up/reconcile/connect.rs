@@ -51,7 +51,7 @@ pub(crate) fn wait(
         }
     };
     let message = format!(
-        "the settings of the Connect worker are not known because {refused} was refused; correct that first"
+        "the settings of the Connect worker are not known because {refused} was rejected; correct that first"
     );
     Some(Status::stalled(connector.refuse(&["connectRef", "name"], message)))
 }

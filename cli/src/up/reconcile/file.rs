@@ -39,21 +39,24 @@ pub(super) fn check(connector: &Declared<ConnectorSpec>) -> Result<(), Refusal> 
     match role {
         FileRole::Source => match std::fs::File::open(&path).and_then(|file| file.metadata()) {
             Ok(metadata) if metadata.is_dir() => {
-                refuse(format!("{} is a folder; name a file", path.display()))
+                refuse(format!("{} is a directory; specify a file", path.display()))
             }
             Ok(_) => Ok(()),
             Err(error) => refuse(format!(
-                "cannot read {}: {}; make the file readable or correct 'file' (relative paths start at this YAML file's folder)",
+                "cannot read {}: {}; make the file readable or correct 'file' (relative paths \
+                 start at this YAML file's directory)",
                 path.display(),
                 reason(&error),
             )),
         },
         FileRole::Sink => match path.parent().filter(|folder| !folder.is_dir()) {
             Some(folder) => refuse(format!(
-                "folder {} does not exist; create it or correct 'file'",
+                "directory {} does not exist; create it or correct 'file'",
                 folder.display()
             )),
-            None if path.is_dir() => refuse(format!("{} is a folder; name a file", path.display())),
+            None if path.is_dir() => {
+                refuse(format!("{} is a directory; specify a file", path.display()))
+            }
             None => Ok(()),
         },
     }

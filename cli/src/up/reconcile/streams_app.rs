@@ -164,7 +164,7 @@ pub(crate) fn plan(
             Status::ready(format!("{tasks}, {} to read{rest}", grouped(found.lag)))
         }
         AppState::Failed(why) => {
-            let message = format!("the app cannot go on: {why}; correct it, and it is tried again");
+            let message = format!("the app failed: {why}; it is retried once you correct it");
             Status::stalled(app.declared.refuse(&[], message))
         }
     })

@@ -30,7 +30,7 @@ pub(crate) fn plan(
     }
     if actual.partitions > spec.partitions {
         let message = format!(
-            "topic '{name}' has {} and Kafka cannot remove any; write partitions: {} or make another topic",
+            "topic '{name}' has {} and Kafka cannot remove any; set partitions: {} or create another topic",
             count(u64::from(actual.partitions.unsigned_abs()), "partition"),
             actual.partitions,
         );
@@ -53,8 +53,8 @@ fn unnamed_cleanup(topic: &Declared<TopicSpec>, actual: &ActualTopic) -> Option<
         return None;
     }
     let message = format!(
-        "topic '{}' exists already and has {}: name each of them under config, with the same value to keep it or another one to \
-         change it; nothing is changed before",
+        "topic '{}' already exists and has {}: list each of them under config, with the same \
+         value to keep it or another one to change it; nothing is changed until then",
         kafka_name_of(topic),
         found.join(", ")
     );

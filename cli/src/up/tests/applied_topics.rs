@@ -28,8 +28,9 @@ fn a_topic_that_was_there_before_keeps_the_settings_that_delete_records_until_th
     let actual = with_settings(&[POLICY, BYTES, TIME, ("segment.bytes", "1048576")]);
     let refused = |has: &str, place: &str| {
         format!(
-            "pipeline.yaml:{place}: topic 'lines' exists already and has {has}: name each of them under config, with the same \
-             value to keep it or another one to change it; nothing is changed before"
+            "pipeline.yaml:{place}: topic 'lines' already exists and has {has}: list each of \
+             them under config, with the same value to keep it or another one to change it; \
+             nothing is changed until then"
         )
     };
     let (none, one) = (topic("lines", "  partitions: 2\n"), "  config: {retention.ms: 1000}\n");

@@ -97,7 +97,8 @@ fn connectors_that_cannot_work_are_refused() {
         (
             connector("read", "FileStreamSource", "", "    topic: t\n    file: missing.txt\n"),
             format!(
-                "{yaml}:9: cannot read {}: No such file or directory; make the file readable or correct 'file' (relative paths start at this YAML file's folder)",
+                "{yaml}:9: cannot read {}: No such file or directory; make the file readable or \
+                 correct 'file' (relative paths start at this YAML file's directory)",
                 files.path("missing.txt")
             ),
         ),
@@ -120,7 +121,7 @@ fn connectors_that_cannot_work_are_refused() {
                 "    topics: lines\n    file: nowhere/out.txt\n",
             ),
             format!(
-                "{yaml}:9: folder {} does not exist; create it or correct 'file'",
+                "{yaml}:9: directory {} does not exist; create it or correct 'file'",
                 files.path("nowhere")
             ),
         ),
@@ -194,7 +195,8 @@ fn new_connectors_wait_for_the_settings_of_the_first_connect() {
     let defaults = Running::default();
     let (changes, detail) = planned("confg", &actual, &defaults);
     assert!(changes.is_empty(), "{changes:?}");
-    let expected = "p.yaml:12: the settings of the Connect worker are not known because Connect/main was refused; correct that first";
+    let expected = "p.yaml:12: the settings of the Connect worker are not known because Connect/main was \
+     rejected; correct that first";
     assert!(detail.ends_with(expected), "{detail}");
 
     let (changes, detail) = planned("config", &actual, &defaults);

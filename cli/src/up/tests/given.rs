@@ -46,8 +46,8 @@ impl EarlierRun {
 fn a_connector_whose_file_is_not_given_goes_on_running_and_that_is_said() {
     let mut run = EarlierRun::new("p.yaml");
     let note = format!(
-        "connector in goes on running as {}/pipeline/p.yaml described it, which was not given; to remove it: curl -X DELETE \
-         http://c:1/connectors/in",
+        "connector in keeps running as described in {}/pipeline/p.yaml, which was not given; to \
+         remove it: curl -X DELETE http://c:1/connectors/in",
         run.folder.path().display()
     );
     for roots in [&[][..], &["."], &["pipeline/more"]] {

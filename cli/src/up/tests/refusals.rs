@@ -23,9 +23,8 @@ fn bad_input_is_refused_with_its_line_and_what_to_do() {
         ),
         (
             topic("Lines", ""),
-            &[
-                "pipeline.yaml:3: 'Lines' is no valid name; use lower-case letters, digits, '-' and '.', at most 253, beginning and ending with a letter or digit",
-            ],
+            &["pipeline.yaml:3: 'Lines' is not a valid name; use lower-case letters, digits, \
+                 '-' and '.', at most 253, beginning and ending with a letter or digit"],
         ),
         (
             format!("{HEAD}kind: Topik\nmetadata: {{name: a}}\n"),
@@ -84,9 +83,8 @@ fn bad_input_is_refused_with_its_line_and_what_to_do() {
             format!(
                 "{HEAD}kind: Cluster\nmetadata: {{name: one}}\nspec: {{}}\n---\n{HEAD}kind: Cluster\nmetadata: {{name: two}}\nspec: {{}}\n"
             ),
-            &[
-                "pipeline.yaml:8: vltava up runs one cluster, and Cluster/one at pipeline.yaml:3 is it; remove this one, or start it by another vltava up",
-            ],
+            &["pipeline.yaml:8: vltava up runs one cluster, which is Cluster/one at \
+                 pipeline.yaml:3; remove this one, or run it in another vltava up"],
         ),
         (
             format!(

@@ -51,7 +51,7 @@ impl Opener {
             }
             Err(error) if error.is_authentication() && self.has_worked.load(Ordering::Relaxed) => {
                 if !self.is_refused.swap(true, Ordering::Relaxed) {
-                    tracing::warn!(%error, "the client goes on trying");
+                    tracing::warn!(%error, "the client keeps retrying");
                 }
                 Err(error.passing())
             }

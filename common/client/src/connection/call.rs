@@ -37,7 +37,7 @@ pub enum CallError {
         timeout_ms: u64,
     },
     /// The broker and we have no version of the API in common.
-    #[error("{address} speaks no version of {api} that this client does")]
+    #[error("{address} and this client have no version of {api} in common")]
     UnsupportedApi {
         /// `host:port`.
         address: String,
@@ -48,7 +48,7 @@ pub enum CallError {
     #[error(transparent)]
     Encode(#[from] EncodeError),
     /// The answer cannot be read.
-    #[error("answer of {api} at {address}: {error}")]
+    #[error("invalid {api} response from {address}: {error}")]
     Decode {
         /// `host:port`.
         address: String,

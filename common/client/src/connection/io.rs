@@ -117,7 +117,7 @@ fn take_frames(buffer: &mut BytesMut, shared: &Shared) -> Result<usize, String> 
         let length = usize::try_from(length).map_err(|_| "a frame of negative length")?;
         if length > shared.config.max_response_bytes {
             let most = shared.config.max_response_bytes;
-            return Err(format!("an answer of {length} bytes, more than the allowed {most}"));
+            return Err(format!("a response of {length} bytes, more than the allowed {most}"));
         }
         if buffer.len() < LENGTH_BYTES + length {
             return Ok((LENGTH_BYTES + length - buffer.len()).max(READ_BYTES));
@@ -135,6 +135,6 @@ fn deliver(frame: Bytes, shared: &Shared) -> Result<(), String> {
             let _ = waiting.send(frame);
             Ok(())
         }
-        None => Err(format!("an answer with unknown correlation id {id}")),
+        None => Err(format!("a response with unknown correlation id {id}")),
     }
 }

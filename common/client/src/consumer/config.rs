@@ -78,8 +78,8 @@ const KAFKAS_ASSIGNORS: &str = "org.apache.kafka.clients.consumer.";
 /// A value of Kafka's `partition.assignment.strategy` that this client cannot follow.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "no assignor is known for {0:?}: name range, roundrobin or cooperative-sticky, or their classes, and only cooperative-sticky \
-     beside another one"
+    "no assignor is known for {0:?}: use range, roundrobin or cooperative-sticky, or their class \
+     names; only cooperative-sticky can be combined with another one"
 )]
 pub struct UnknownStrategy(String);
 

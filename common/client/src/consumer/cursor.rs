@@ -196,7 +196,8 @@ impl Cursor {
             return;
         }
         tracing::warn!(partition = %ticket.partition, position = self.position, end,
-            "records that were read are lost with the leader that had them; reading on where the new one's log parts");
+            "log truncation detected: consumed records were lost with their leader; resuming \
+             where the new leader's log diverges");
         let (read_epoch, unchecked) = (self.read_epoch, self.unchecked);
         self.restart(Start::At(self.position.min(end)), version);
         (self.read_epoch, self.unchecked) = (read_epoch, unchecked);

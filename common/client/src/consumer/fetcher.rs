@@ -233,11 +233,11 @@ impl Fetcher {
             // A broker that cannot answer this never will. Fetches say themselves what is wrong with them.
             Event::Checked(ticket, Err(error)) if !error.is_retriable() => {
                 tracing::warn!(partition = %ticket.partition, %error,
-                    "the new leader cannot be asked whether it has what was read; reading on");
+                    "cannot validate the position with the new leader; continuing");
                 self.shared.state.lock().partitions.checked(&ticket, ticket.offset);
             }
             Event::Checked(ticket, Err(error)) => {
-                tracing::debug!(partition = %ticket.partition, %error, "asking a new leader");
+                tracing::debug!(partition = %ticket.partition, %error, "validating the position with a new leader");
                 self.delay(&[ticket], self.shared.client.config().backoff(1));
             }
             Event::Fetched { node, tickets, answer } => {

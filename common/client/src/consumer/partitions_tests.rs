@@ -221,7 +221,7 @@ fn a_consumer_that_began_with_a_deleted_topic_finds_the_one_that_is_there() {
         let before = Instant::now();
         refuse(&mut p);
         p.follow(|_| named(topic, 0).map(|named| Leadership { fetched: before, ..named }));
-        assert!(p.take_searches(Instant::now()).is_empty(), "the answer is older than the refusal");
+        assert!(p.take_searches(Instant::now()).is_empty(), "the response is older than the error");
         p.follow(|_| named(topic, 0));
         let (ticket, start) = p.take_searches(Instant::now()).remove(0);
         assert_eq!((ticket.topic_id, start), (topic, Start::NewTopic));
@@ -256,7 +256,7 @@ fn a_new_leader_is_asked_whether_it_has_what_was_read() {
     p.follow(|_| named(TOPIC, 7));
     p.checked(&ticket, 2);
     assert_eq!(p.position(&id(0)), Some(2), "what is behind it is lost");
-    assert!(fetch(&mut p).is_empty(), "the leader after that one was not asked yet");
+    assert!(fetch(&mut p).is_empty(), "the next leader was not queried yet");
     let (ticket, _) = p.take_checks(now).remove(0);
     p.checked(&ticket, 2);
     assert_eq!(fetch(&mut p)[0].offset, 2);

@@ -96,7 +96,7 @@ impl Shared {
                     let partition = ticket.partition.clone();
                     let reason = match start {
                         Start::OutOfRange => "its offset does not exist",
-                        Start::NewTopic => "its topic was deleted and made anew",
+                        Start::NewTopic => "its topic was deleted and recreated",
                         _ => "nothing is committed",
                     };
                     (ticket, Err(ConsumeError::NoPosition { partition, reason }))

@@ -125,7 +125,7 @@ mod tests {
         topics.take(&answer("b", Err(ErrorCode::LEADER_NOT_AVAILABLE)));
         topics.take(&answer("b", Ok(2)));
         assert!(!topics.is_younger(&b, Uuid([2; 16])));
-        assert!(topics.is_younger(&b, Uuid([3; 16])), "it was made anew");
+        assert!(topics.is_younger(&b, Uuid([3; 16])), "it was recreated");
         assert!(!topics.is_younger(&b, Uuid::ZERO), "its id is not known");
         topics.set(std::slice::from_ref(&b));
         topics.set(&[a.clone(), b]);

@@ -152,7 +152,7 @@ async fn remove_deleted(client: &Client, positions: &mut Vec<Position>) {
     let current = match current_topics(client, positions).await {
         Ok(current) => current,
         Err(error) => {
-            tracing::debug!(%error, "it cannot be looked up whether a topic was deleted");
+            tracing::debug!(%error, "cannot check whether a topic was deleted");
             return;
         }
     };

@@ -41,7 +41,7 @@ pub enum ProduceError {
         limit: usize,
     },
     /// `send` waited too long for room in the buffer or for the topic's metadata.
-    #[error("no room in the producer's buffer, or no metadata, within {waited_ms} ms")]
+    #[error("timed out after {waited_ms} ms waiting for producer buffer space or metadata")]
     Blocked {
         /// How long it waited.
         waited_ms: u32,

@@ -216,7 +216,7 @@ fn a_queue_without_gaps_writes_nothing_behind_a_failure() {
     f.queue.gaps = Gaps::OfRefused;
     let (early, denied, behind) = (f.take(), f.take(), f.take());
     assert!(f.take_answer(early, refused(ErrorCode::INVALID_TIMESTAMP)).unwrap().1.is_err());
-    assert!(f.queue.give_up().is_empty(), "it would be refused again");
+    assert!(f.queue.give_up().is_empty(), "it would be rejected again");
     assert!(
         f.take_answer(denied, refused(ErrorCode::TOPIC_AUTHORIZATION_FAILED)).unwrap().1.is_err()
     );

@@ -20,7 +20,7 @@ const LAST_VERSION_BY_NAME: i16 = 12;
 const ANSWER_GRACE: std::time::Duration = std::time::Duration::from_secs(1);
 
 /// Why batches are kept that were about to be sent.
-const NO_LEAVE: &str = "other consumers may have the partitions that it was made of";
+const NO_LEAVE: &str = "its input partitions may have been reassigned to other consumers";
 
 /// Batches that were sent, with what became of each.
 pub(super) type Sent = Vec<(TopicPartition, Batch, Answer)>;
@@ -124,7 +124,7 @@ fn answer(
                 }
             }
             None => Answer::Failed {
-                error: "the broker's answer lacks the partition".to_owned(),
+                error: "the broker's response lacks the partition".to_owned(),
                 maybe_written: true,
             },
         },

@@ -173,7 +173,7 @@ impl Sender {
                 self.asking_identity = false;
                 self.identity_failures += 1;
                 if let Some(code @ ErrorCode::CLUSTER_AUTHORIZATION_FAILED) = error.code() {
-                    let message = Some("a producer needs the right Write on a topic".to_owned());
+                    let message = Some("a producer needs Write permission on a topic".to_owned());
                     let refused =
                         self.shared.accumulator.lock().refuse_identity(&ApiError { code, message });
                     self.finish(refused);

@@ -43,7 +43,7 @@ fn every_kind_of_line_ending_ends_a_line() {
 #[test]
 fn escapes_are_java_s() {
     assert_eq!(parsed("a=\\ud83d\\ude00\\q\\\\u"), pairs([("a", "😀q\\u")]));
-    let error = parse("a=1\ndir=C:\\users".into()).expect_err("Java refuses it").to_string();
+    let error = parse("a=1\ndir=C:\\users".into()).expect_err("Java rejects it").to_string();
     assert!(error.contains("line 2") && error.contains("four hexadecimal"), "{error}");
     assert!(parse("a=\\u+123".into()).is_err() && parse("a=\\u12".into()).is_err());
 }

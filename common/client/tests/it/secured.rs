@@ -81,7 +81,7 @@ async fn a_refusal_is_reported_at_once_with_its_cause() {
     for (client, cause) in [
         (login(&cluster, "SCRAM-SHA-512", "ann", "wrong"), "SASL_AUTHENTICATION_FAILED"),
         (login(&cluster, "PLAIN", "pat", "wrong"), "SASL_AUTHENTICATION_FAILED"),
-        (client(&cluster.broker.bootstrap(), &anonymous), "wants a client certificate"),
+        (client(&cluster.broker.bootstrap(), &anonymous), "requires a client certificate"),
         (client(&cluster.broker.bootstrap(), &expired), "has expired"),
     ] {
         let refusal = refusal(client).await;

@@ -10,9 +10,9 @@ use super::User;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Denied {
-    #[error("this request needs TLS and a login: use https:// with the same host and port")]
+    #[error("this request needs TLS and authentication: use https:// with the same host and port")]
     NotEncrypted,
-    #[error("this request needs a login: a client certificate, or a user and a password")]
+    #[error("this request needs authentication: a client certificate, or a user and a password")]
     NoLogin,
     #[error("the user, the password or the token is wrong")]
     WrongLogin,
@@ -28,7 +28,9 @@ impl Denied {
     /// For a user that may not do the operation on the resource of this type and name.
     pub fn lacks(user: &User, operation: Operation, of: ResourceType, name: &str) -> Denied {
         let principal = &user.principal;
-        Denied::Forbidden(format!("{principal} lacks the right {operation:?} on {of:?} {name}"))
+        Denied::Forbidden(format!(
+            "{principal} lacks the permission {operation:?} on {of:?} {name}"
+        ))
     }
 
     pub fn status(&self) -> StatusCode {

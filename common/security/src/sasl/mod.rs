@@ -35,6 +35,6 @@ pub enum SaslError {
     #[error("the server asks for {0} iterations, which is outside what SCRAM clients accept")]
     Iterations(u32),
     /// The server sent an error in place of a challenge.
-    #[error("the server refused the login: {0:?}")]
+    #[error("the server rejected the login: {0:?}")]
     Refused(String),
 }

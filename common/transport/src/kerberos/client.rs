@@ -49,7 +49,8 @@ impl Client {
         let realm = files.keytab.get().name().realm.clone();
         let addresses = files.conf.kdcs(&realm);
         if addresses.is_empty() {
-            let reason = format!("it names no kdc of the realm {realm}, and DNS is not asked");
+            let reason =
+                format!("it names no kdc of the realm {realm}, and DNS lookup is not supported");
             return Err(SettingsError::new("krb5.conf", reason));
         }
         let kdcs = Kdcs { addresses, refusal: None }.into();
@@ -88,7 +89,7 @@ impl Client {
                 Ok(ticket)
             }
             (Err(error), Some(old)) => {
-                tracing::warn!(%error, host, "the Kerberos ticket from before stays in use");
+                tracing::warn!(%error, host, "keeping the previous Kerberos ticket");
                 Ok(old)
             }
             (Err(error), None) => Err(error),
@@ -99,7 +100,7 @@ impl Client {
         let keytab = self.files.keytab.get();
         let components = vec![self.service.clone(), host.to_ascii_lowercase()];
         let service = Name { components, realm: keytab.name().realm.clone() };
-        let what = format!("{} gets no ticket for {service}", keytab.name());
+        let what = format!("{} cannot get a ticket for {service}", keytab.name());
         let failed = |error| failure(&what, &error);
         if let Some((error, _)) = kdcs.refusal.clone().filter(|(_, until)| now() < *until) {
             return Err(failed(error));

@@ -35,7 +35,7 @@ async fn round_trip(address: &str, request: &[u8]) -> io::Result<Vec<u8>> {
     let mut reply = vec![0; length as usize];
     stream.read_exact(&mut reply).await?;
     if kerberos::is_kdc_unavailable(&reply) {
-        return Err(io::Error::other("it says that it is unavailable"));
+        return Err(io::Error::other("it reports that it is unavailable"));
     }
     Ok(reply)
 }

@@ -70,7 +70,7 @@ impl Endpoint {
         }
         let token = answer["access_token"].as_str().or(answer["id_token"].as_str());
         let token =
-            token.ok_or_else(|| failed("the answer has no access_token".to_owned(), true))?;
+            token.ok_or_else(|| failed("the response has no access_token".to_owned(), true))?;
         Ok((token.to_owned(), answer["expires_in"].as_u64().map(Duration::from_secs)))
     }
 

@@ -149,6 +149,7 @@ fn mechanism(
 
 fn nonce() -> io::Result<String> {
     let random = ring::rand::generate::<[u8; 24]>(&SystemRandom::new());
-    let random = random.map_err(|_| io::Error::other("the system gives no random numbers"))?;
+    let random =
+        random.map_err(|_| io::Error::other("the system's random number generator failed"))?;
     Ok(URL_SAFE_NO_PAD.encode(random.expose()))
 }

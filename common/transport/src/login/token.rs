@@ -72,7 +72,7 @@ impl Tokens {
                 let Some(old) = kept.as_ref().filter(|old| Instant::now() < old.ends_at) else {
                     return Err(error);
                 };
-                tracing::warn!(%error, "the token from before is used until it expires");
+                tracing::warn!(%error, "using the previous token until it expires");
                 Ok(old.token.clone())
             }
         }

@@ -33,7 +33,7 @@ impl LoginChannel for Stream {
         let length =
             usize::try_from(self.read_i32().await?).ok().filter(|n| *n <= MAX_ANSWER_BYTES);
         let mut answer =
-            vec![0; length.ok_or_else(|| io::Error::other("an answer that is too long"))?];
+            vec![0; length.ok_or_else(|| io::Error::other("the response is too long"))?];
         self.read_exact(&mut answer).await?;
         Ok(answer.into())
     }

@@ -56,9 +56,7 @@ enum StoreError {
     StorePassword,
     #[error("its key is encrypted, and ssl.key.password is wrong or missing")]
     KeyPassword,
-    #[error(
-        "its key is encrypted in an old way; convert it with `openssl pkcs8 -topk8 -v2 aes256`"
-    )]
+    #[error("its key uses legacy encryption; convert it with `openssl pkcs8 -topk8 -v2 aes256`")]
     OldEncryption,
     #[error("it cannot be read as {0}: {1}")]
     Malformed(&'static str, String),

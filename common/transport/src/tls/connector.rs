@@ -42,8 +42,9 @@ pub(crate) async fn connect(
     socket: TcpStream,
     host: &str,
 ) -> Result<Stream, ConnectError> {
-    let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned())
-        .map_err(|_| ConnectError::Tls(format!("no certificate can be for the host {host:?}")))?;
+    let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned()).map_err(|_| {
+        ConnectError::Tls(format!("the host {host:?} is not a valid TLS server name"))
+    })?;
     let connecting = TlsConnector::from(Arc::clone(config)).connect(name, ReadAhead::new(socket));
     match Box::pin(connecting).await {
         Ok(stream) => Ok(Stream::encrypted(stream.into())),

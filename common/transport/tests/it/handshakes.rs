@@ -20,11 +20,14 @@ async fn a_client_is_known_by_its_certificate_in_both_versions() {
         let server = mutual(with(ours.server("broker").inline(), &keys));
         assert_eq!(meet(&ssl(ours.client("ann").inline()), &server).await.unwrap(), "User:ANN");
         for (client, cause) in [
-            (ours.trust(), "wants a client certificate"),
+            (ours.trust(), "requires a client certificate"),
             (ours.expired("ann").inline(), "has expired"),
-            (foreign.client("ann").trusting(&ours).inline(), "does not trust the authority"),
-            (Authority::new("ours").client("ann").trusting(&ours).inline(), "refused the client's"),
-            (foreign.trust(), "no authority of the trust store"),
+            (foreign.client("ann").trusting(&ours).inline(), "does not trust the CA"),
+            (
+                Authority::new("ours").client("ann").trusting(&ours).inline(),
+                "rejected the client's",
+            ),
+            (foreign.trust(), "not signed by a CA in the trust store"),
         ] {
             let refusal = refusal(&ssl(client), &server).await;
             assert!(refusal.contains(cause), "{version}: {refusal}");

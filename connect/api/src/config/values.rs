@@ -69,6 +69,6 @@ pub fn choose<T: Copy>(key: &str, given: &str, words: &[(&str, T)]) -> Result<T,
     let found = words.iter().find(|(word, _)| word.eq_ignore_ascii_case(given));
     found.map(|(_, meaning)| *meaning).ok_or_else(|| {
         let words: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
-        ConfigProblem::invalid(key, format!("\"{given}\" is none of: {}", words.join(", ")))
+        ConfigProblem::invalid(key, format!("\"{given}\" is not one of: {}", words.join(", ")))
     })
 }

@@ -88,7 +88,7 @@ impl SourceConnector for CaptureConnector {
                 Position::read(self.0, offset).map_err(ConnectError::Fatal)?;
             } else if postgres::key::read(offset).is_none() {
                 return Err(ConnectError::fatal(format!(
-                    "the partition of a table has only its key; the place in the log is in the partition {}",
+                    "the partition of a table has only its key; the log position is in the partition {}",
                     connect_api::canonical(&own)
                 )));
             }

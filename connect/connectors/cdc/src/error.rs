@@ -47,5 +47,5 @@ pub(crate) async fn within<T, E: Into<Failure>>(
 }
 
 pub(crate) fn no_answer(time: Duration) -> Failure {
-    Failure::Passing(format!("the server gave no answer within {time:?}"))
+    Failure::Passing(format!("the server did not respond within {time:?}"))
 }

@@ -38,9 +38,8 @@ pub(crate) fn required(name: &str, doc: &str) -> ConfigKey {
 /// The keys `<what>.include.list` and `<what>.exclude.list`.
 fn lists(what: &str, form: &str) -> [ConfigKey; 2] {
     [("include", "captured"), ("exclude", "left out")].map(|(verb, effect)| {
-        let doc = format!(
-            "Regular expressions for `{form}`, with commas between them: what matches is {effect}."
-        );
+        let doc =
+            format!("Comma-separated regular expressions for `{form}`. Matches are {effect}.");
         optional(&format!("{what}.{verb}.list"), ConfigType::String, &doc)
     })
 }
@@ -55,12 +54,15 @@ pub(crate) fn def(product: Product) -> ConfigDef {
         required(PREFIX, "The first part of each topic's name. The offsets are stored under it."),
         required(HOST, "The server's name or address."),
         number(PORT, port, (1, 65535), "The server's port."),
-        required(USER, "The user, who needs the right to replicate and to read the tables."),
+        required(
+            USER,
+            "The database user. It needs permission to replicate and to read the tables.",
+        ),
         optional(PASSWORD, ConfigType::Password, "The user's password."),
         optional(
             AUTHORITY,
             ConfigType::String,
-            "A PEM file of the authorities that may sign the server's certificate.",
+            "A PEM file with the CAs that may sign the server's certificate.",
         ),
     ];
     let records = [
@@ -79,11 +81,9 @@ pub(crate) fn def(product: Product) -> ConfigDef {
             ConfigType::String,
             "Keys other than the primary keys, as `shop.orders:a,b;shop.items:c`.",
         ),
-        flag(TOMBSTONES, true, "Whether a record without a value follows each delete."),
-        ConfigKey::with_default(SKIPPED, ConfigType::List, "t").doc(
-            Importance::Medium,
-            "Operations that give no record: `c`, `u`, `d`, `t`, or `none`.",
-        ),
+        flag(TOMBSTONES, true, "Whether a tombstone follows each delete."),
+        ConfigKey::with_default(SKIPPED, ConfigType::List, "t")
+            .doc(Importance::Medium, "Operations to skip: `c`, `u`, `d`, `t`, or `none`."),
         text(DECIMALS, "precise", "`precise`, `double` or `string`."),
         text(TIMES, times, "`adaptive`, `adaptive_time_microseconds` or `connect`."),
         text(BINARY, "bytes", "`bytes`, `base64`, `base64-url-safe` or `hex`."),
@@ -98,7 +98,7 @@ pub(crate) fn def(product: Product) -> ConfigDef {
             "__debezium-heartbeat",
             "The first part of the name of the topic for heartbeats.",
         ),
-        text(DELIMITER, ".", "What stands between the parts of a topic's name."),
+        text(DELIMITER, ".", "The delimiter between the parts of a topic name."),
         text(
             SCHEMA_NAMES,
             "none",
@@ -113,7 +113,7 @@ pub(crate) fn def(product: Product) -> ConfigDef {
             BATCH,
             2048,
             (1, 1_000_000),
-            "Most changes in one poll. A poll also ends at about 4 MiB.",
+            "The maximum number of changes per poll. A poll also ends at about 4 MiB.",
         ),
     ];
     (connection.into_iter().chain(own))

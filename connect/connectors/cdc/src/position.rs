@@ -95,7 +95,7 @@ impl Position {
             None | Some(Json::Null) => Ok(None),
             Some(value) => (value.as_u64().or_else(|| value.as_str()?.trim().parse().ok()))
                 .map(Some)
-                .ok_or_else(|| format!("\"{key}\" of the offset is no whole number")),
+                .ok_or_else(|| format!("\"{key}\" of the offset is not an integer")),
         };
         let lacks = |key: &str| format!("the offset has no \"{key}\"");
         let place = if product == Product::Postgres {
@@ -118,11 +118,11 @@ impl Position {
             is_set("snapshot") && !is_set("snapshot_completed") && !is_set("last_snapshot_record");
         let tables = offset.get("tables").and_then(Json::as_str).filter(|_| in_snapshot);
         let tables = serde_json::from_str(tables.unwrap_or("[]"))
-            .map_err(|_| "\"tables\" of the offset is no list of numbers")?;
+            .map_err(|_| "\"tables\" of the offset is not a list of numbers")?;
         let is_xa_unknown = is_set("xa_unknown");
         let prepared = offset.get("xa_prepared").and_then(Json::as_str).filter(|_| is_xa_unknown);
         let xa_prepared = serde_json::from_str(prepared.unwrap_or("[]"))
-            .map_err(|_| "\"xa_prepared\" of the offset is no list of numbers")?;
+            .map_err(|_| "\"xa_prepared\" of the offset is not a list of numbers")?;
         Ok(Position {
             place,
             step: number("step")?.unwrap_or(0),

@@ -131,7 +131,7 @@ impl Server {
             (TlsMode::VerifyAuthority, None) => {
                 return Err(ConfigProblem::invalid(
                     keys::AUTHORITY,
-                    "name the authority that has to sign the server's certificate",
+                    "specify the CA that must sign the server's certificate",
                 ));
             }
             (TlsMode::Prefer | TlsMode::Require, Some(_)) => TlsMode::VerifyAuthority,

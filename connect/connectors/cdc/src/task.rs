@@ -106,7 +106,7 @@ impl SourceTask for CaptureTask {
             let running = self
                 .running
                 .as_mut()
-                .ok_or_else(|| ConnectError::fatal("the task does not run"))?;
+                .ok_or_else(|| ConnectError::fatal("the task is not running"))?;
             match (tokio::time::timeout(POLL, running.batches.recv()).await, &mut running.reader) {
                 (Ok(Some(batch)), _) => return Ok(batch),
                 (Ok(None), Some(reader)) => {

@@ -63,6 +63,6 @@ pub(crate) fn version_in(record: &SinkRecord, name: &str) -> Result<i64, Unfit> 
     });
     let version = version.filter(|version| *version >= 0);
     version.ok_or_else(|| {
-        invalid(format!("the record has no header {name} with a whole number from 0 up"))
+        invalid(format!("the record has no header {name} with a non-negative integer"))
     })
 }

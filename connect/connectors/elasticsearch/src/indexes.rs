@@ -110,7 +110,9 @@ async fn exists(servers: &Servers, name: &str) -> Result<bool, String> {
 pub(crate) async fn require(servers: &Servers, name: &str) -> Result<(), String> {
     match exists(servers, name).await? {
         true => Ok(()),
-        false => Err(format!("{name} does not exist, and the connector is not to create it")),
+        false => {
+            Err(format!("{name} does not exist, and the connector is not configured to create it"))
+        }
     }
 }
 
@@ -143,7 +145,7 @@ async fn map(
     let path = [name, "_mapping"];
     let answer = succeeded(servers.ask(Method::GET, &path, None).await?)?;
     let indexes: HashMap<String, Json> =
-        serde_json::from_slice(&answer.body).map_err(|_| "the answer is no mapping")?;
+        serde_json::from_slice(&answer.body).map_err(|_| "the response is not a mapping")?;
     if indexes
         .values()
         .any(|index| index["mappings"].as_object().is_some_and(|mapping| !mapping.is_empty()))
@@ -153,7 +155,7 @@ async fn map(
     let answer = servers.ask(Method::PUT, &path, Some(&mapping::of(schema, compact_maps))).await?;
     if answer.status == 400 && answer.cause().is_some() {
         // One record's schema must not stop the task.
-        tracing::warn!(index = name, %answer, "the schema makes no mapping; the server derives one from the documents");
+        tracing::warn!(index = name, %answer, "cannot create a mapping from the schema; the server derives one from the documents");
         return Ok(());
     }
     succeeded(answer).map(drop)

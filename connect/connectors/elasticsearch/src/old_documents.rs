@@ -74,11 +74,14 @@ fn has_value(record: &&SinkRecord) -> bool {
 
 fn react(settings: &Settings, index: &str, id: &str) -> Result<(), ConnectError> {
     let why = format!(
-        "{index} has another document with the id {id}: the topic was created anew, its records are transformed in another way now, or an ingest pipeline has changed the document"
+        "{index} has another document with the id {id}: the topic was recreated, its records are \
+         now transformed differently, or an ingest pipeline has changed the document"
     );
     if settings.reactions.sure_conflict == Reaction::Fail {
         return Err(ConnectError::Fatal(format!(
-            "{why}. If the topic is new, write to a new index or data stream. With {ON_CONFLICT}=warn the task goes on: an index then replaces its old documents, and a data stream refuses the new ones"
+            "{why}. If the topic is new, write to a new index or data stream. With \
+             {ON_CONFLICT}=warn the task continues: an index then replaces its old documents, \
+             and a data stream rejects the new ones"
         )));
     }
     tracing::warn!("{why}");
@@ -116,7 +119,7 @@ async fn taken_id(
     let bytes = own.values().map(Vec::len).sum();
     let answer = servers.read(&[&index.name, "_search"], &query, bytes).await?;
     if must_ask_again(&answer, &index.name) {
-        return Err(format!("failed to look into {}: {answer}", index.name));
+        return Err(format!("failed to query {}: {answer}", index.name));
     }
     let found: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
     Ok(found["hits"]["hits"].as_array().into_iter().flatten().find_map(|hit| {

@@ -88,16 +88,18 @@ fn explained(kind: Kind, why: &str) -> String {
     match kind {
         Kind::Invalid | Kind::Malformed | Kind::LowerHeader => why.to_owned(),
         Kind::LowerOffset => format!(
-            "the record is not written: {why}. The topic was created anew or got more partitions, or the index has another writer. Set {VERSIONS}=false, or write to a new index"
+            "the record is not written: {why}. The topic was recreated or got more partitions, \
+             or the index has another writer. Set {VERSIONS}=false, or write to a new index"
         ),
         Kind::Unchecked => format!(
-            "{why}. That is right if the record comes again, as after a reset of the offsets; the task could not check that"
+            "{why}. This is expected if the record is redelivered, as after an offset reset; the \
+             task could not check that"
         ),
         Kind::SameKey => format!(
             "{why}. A data stream takes one record of each key; to keep all, set {IGNORE_KEY}=true"
         ),
         Kind::SamePosition => {
-            format!("{why}. If the topic was created anew, write to a new data stream")
+            format!("{why}. If the topic was recreated, write to a new data stream")
         }
     }
 }

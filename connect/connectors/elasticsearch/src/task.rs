@@ -24,7 +24,7 @@ impl SearchTask {
     }
 
     fn running(&mut self) -> Result<&mut Running, ConnectError> {
-        self.running.as_mut().ok_or_else(|| ConnectError::fatal("the task does not run"))
+        self.running.as_mut().ok_or_else(|| ConnectError::fatal("the task is not running"))
     }
 }
 

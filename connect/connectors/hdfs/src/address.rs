@@ -21,7 +21,7 @@ impl Address {
         }
         let (host, port) = match server.rsplit_once(':').filter(|_| !server.ends_with(']')) {
             Some((host, port)) => {
-                (host, Some(port.parse().map_err(|_| "its port is no number up to 65535")?))
+                (host, Some(port.parse().map_err(|_| "its port is not a number up to 65535")?))
             }
             None => (server, None),
         };

@@ -9,7 +9,7 @@ pub(crate) enum Failure {
     #[error("{0}")]
     Passing(String),
     /// What the task holds is of no use. It has to start again, and read from Kafka what is not in committed files.
-    #[error("{0}; the task starts again behind the committed files")]
+    #[error("{0}; the task restarts after the committed files")]
     Restart(String),
     /// A person has to act.
     #[error("{0}")]

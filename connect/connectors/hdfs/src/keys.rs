@@ -36,11 +36,12 @@ pub(crate) fn own() -> ConfigDef {
     let text_or = |name, default| ConfigKey::with_default(name, ConfigType::String, default);
     let flag = |name| ConfigKey::with_default(name, ConfigType::Boolean, "false");
     let keys = [
-        text(STORE_URL).doc(High, "The NameNode or name service, and a folder if need be: hdfs://namenode:8020."),
+        text(STORE_URL).doc(High, "The NameNode or name service, with an optional directory: hdfs://namenode:8020."),
         text(URL).doc(High, "The older name of store.url."),
         text(CONF_DIR).doc(
             Medium,
-            "The folder with core-site.xml and hdfs-site.xml. It is needed for a name service, and for DataNodes that ask for SASL.",
+            "The directory with core-site.xml and hdfs-site.xml. It is needed for a name \
+             service, and for DataNodes that require SASL.",
         ),
         text(TOPIC_GROUPS).doc(
             Low,

@@ -63,8 +63,8 @@ impl Settings {
         match value.value {
             Value::Struct(_) => Ok(()),
             Value::Null if self.format.has_one_schema() => Err(DataError::new(
-                "a tombstone has no place in an Avro or Parquet file; drop it with the transformation Filter and the predicate \
-                 RecordIsTombstone",
+                "a tombstone cannot be written to an Avro or Parquet file; drop it with the \
+                 transformation Filter and the predicate RecordIsTombstone",
             )),
             _ if self.hive.is_some() => Err(DataError::new(
                 "a Hive table needs values that are structs; use a converter that keeps schemas",

@@ -59,7 +59,8 @@ impl TopicFolders {
                 return Err(format!("the topic {topic} does not match {}", keys::TOPIC_GROUPS));
             }
         };
-        fill(dir, topic, &groups).map_err(|why| format!("the topic {topic} has no folder: {why}"))
+        fill(dir, topic, &groups)
+            .map_err(|why| format!("the topic {topic} has no valid directory: {why}"))
     }
 }
 

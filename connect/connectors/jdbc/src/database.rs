@@ -89,6 +89,6 @@ pub(crate) async fn within<T>(
     time: Duration,
     call: impl Future<Output = Result<T, Failure>>,
 ) -> Result<T, Failure> {
-    let late = |_| Failure::Passing(format!("the server gave no answer within {time:?}"));
+    let late = |_| Failure::Passing(format!("the server did not respond within {time:?}"));
     tokio::time::timeout(time, call).await.map_err(late)?
 }

@@ -31,10 +31,14 @@ pub(crate) static ACTIVEMQ: Names =
 
 /// Kafka's keys of TLS.
 pub(crate) const TLS: [(&str, ConfigType, &str); 13] = [
-    (FILES[0], ConfigType::String, "The file of trusted authorities. The default is the system's."),
+    (
+        FILES[0],
+        ConfigType::String,
+        "The file of trusted CAs. The default is the system trust store.",
+    ),
     ("ssl.truststore.type", ConfigType::String, "`JKS`, `PKCS12` or `PEM`."),
     ("ssl.truststore.password", Password, "The password of the trust store."),
-    ("ssl.truststore.certificates", ConfigType::String, "The trusted authorities as PEM text."),
+    ("ssl.truststore.certificates", ConfigType::String, "The trusted CAs as PEM text."),
     (FILES[1], ConfigType::String, "The file with the connector's own key and certificate."),
     ("ssl.keystore.type", ConfigType::String, "`JKS`, `PKCS12` or `PEM`."),
     ("ssl.keystore.password", Password, "The password of the key store."),

@@ -40,11 +40,11 @@ pub(crate) fn formats(default_class: Option<&str>) -> ConfigDef {
         text(AVRO_CODEC, "null", "Compression in Avro files: null, deflate, snappy or zstandard."),
         text(PARQUET_CODEC, "snappy", "Compression in Parquet files: none, snappy, gzip, lz4 or zstd."),
         text(DECIMAL_FORMAT, "BASE64", "How decimals are written in JSON: BASE64 or NUMERIC."),
-        text(BYTES_EXTENSION, ".bin", "The end of the names of files of raw bytes."),
+        text(BYTES_EXTENSION, ".bin", "The file name extension for raw bytes."),
         text(
             BYTES_SEPARATOR,
             "\\n",
-            "What follows each value in a file of raw bytes. It may hold \\n, \\r, \\t, \\\\ and \\uXXXX.",
+            "The separator after each value in a file of raw bytes. It may contain \\n, \\r, \\t, \\\\ and \\uXXXX.",
         ),
         flag(REPLACE_NULL, "true", "Whether null in an optional field is written as the field's default."),
         flag(META_DATA, "true", "Whether Avro schemas keep Connect's names, versions and parameters."),
@@ -62,7 +62,7 @@ pub(crate) fn gzip() -> ConfigDef {
             "Compression of files of JSON, strings or raw bytes: none or gzip.",
         );
         let level = ConfigKey::with_default(level, ConfigType::Int, "-1")
-            .doc(Importance::Low, "The level of gzip from 0 to 9, or -1 for the usual one.")
+            .doc(Importance::Low, "The gzip level from 0 to 9, or -1 for the default.")
             .check(Validator::Range { min: Some(-1), max: Some(9) });
         def.define(type_).define(level)
     })

@@ -75,7 +75,7 @@ impl Pages {
 
     fn spend(&self, bytes: usize) -> Result<(), FileError> {
         if self.spent.fetch_add(bytes, Ordering::Relaxed).saturating_add(bytes) > MAX_BATCH_BYTES {
-            return Err(FileError::too_large("what is decoded at once", MAX_BATCH_BYTES));
+            return Err(FileError::too_large("the data decoded in one step", MAX_BATCH_BYTES));
         }
         Ok(())
     }

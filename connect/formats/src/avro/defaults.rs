@@ -85,7 +85,7 @@ impl Writer<'_> {
         deadline::step()?;
         self.visited.add_text(json.as_str().map_or(0, str::len))?;
         let (node, depth) = (&self.types[id], depth + 1);
-        let wrong = || FormatError::schema(format!("the default is no {}", node.label()));
+        let wrong = || FormatError::schema(format!("the default is not a valid {}", node.label()));
         let float = || json.as_f64().ok_or_else(wrong);
         match (&node.kind, json) {
             (Kind::Null, Json::Null) => {}

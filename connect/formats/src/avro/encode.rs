@@ -85,7 +85,7 @@ impl Encoder for Writing {
                 put_fixed(out, bytes, *size, *decimal)?;
             }
             (Step::Enum(symbols), Value::String(text)) => {
-                let unknown = || FormatError::data("the string is none of the enum's symbols");
+                let unknown = || FormatError::data("the string is not one of the enum's symbols");
                 put_size(out, *symbols.get(text.as_str()).ok_or_else(unknown)?);
             }
             (Step::Array(item), Value::Array(items)) => {

@@ -63,7 +63,7 @@ const OPTIONAL_KEYS: &str = "allow.optional.map.keys";
 
 fn avro_keys() -> Vec<ConfigKey> {
     vec![
-        flag(META_DATA, true, "Whether Avro's schemas keep what only Connect's schemas can say."),
+        flag(META_DATA, true, "Whether Avro schemas keep Connect-specific metadata."),
         flag(ENHANCED, false, "Whether to write enums, and give members of unions full names."),
         scrub_key(),
         flatten_key(),

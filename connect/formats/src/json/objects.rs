@@ -51,8 +51,8 @@ impl<'a> Interpreter<'a> {
         let own = part.json["properties"].as_object().filter(|_| in_member);
         for (name, json) in own.into_iter().flatten() {
             if !known.contains(name.as_str()) || !self.properties(part.inner(json), 0)?.is_empty() {
-                let why = "a oneOf or anyOf beside properties or in allOf cannot add properties; \
-                           declare them in the object itself, or all of them in each member";
+                let why = "a oneOf or anyOf next to properties or in allOf cannot add properties; declare \
+                 them in the object itself, or all of them in each member";
                 return Err(FormatError::schema(why).in_field(name));
             }
         }

@@ -57,7 +57,7 @@ impl Payload<'_> {
     }
 
     fn decimal(&self, digits: &str, scale: i32) -> Result<Value, FormatError> {
-        let unfit = || FormatError::data(format!("the number is no decimal of scale {scale}"));
+        let unfit = || FormatError::data(format!("the number is not a decimal of scale {scale}"));
         let unscaled = logical::decimal_from_str(digits, scale).ok_or_else(unfit)?;
         self.allowance.take_for_decimal(unscaled.len())?;
         Ok(Value::Bytes(unscaled.into()))
@@ -68,7 +68,7 @@ impl Payload<'_> {
 fn integer(digits: &str) -> Result<i64, FormatError> {
     let whole = |number: &f64| number.fract() == 0.0 && number.abs() < MAX_EXACT_INTEGER;
     let number = digits.parse().ok().or_else(|| Some(digits.parse().ok().filter(whole)? as i64));
-    number.ok_or_else(|| FormatError::data("the number is no integer of 64 bits"))
+    number.ok_or_else(|| FormatError::data("the number is not a 64-bit integer"))
 }
 
 fn float<T: std::str::FromStr>(text: Text<'_>) -> Result<T, FormatError> {

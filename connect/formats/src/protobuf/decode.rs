@@ -67,7 +67,7 @@ impl Reading {
         match (&self.step, raw) {
             (Step::Scalar(kind), raw) => binary::read_scalar(kind, self.schema.type_(), raw),
             (Step::Enum(symbols), Raw::Number(WireType::Varint, bits)) => {
-                let unknown = || FormatError::data("the number is none of the enum's");
+                let unknown = || FormatError::data("the number is not one of the enum's values");
                 symbols.get(&(bits as i32)).cloned().map(Value::String).ok_or_else(unknown)
             }
             (Step::Logical(logical), Raw::Bytes(bytes)) => logical.read(&bytes, allowance),

@@ -76,7 +76,7 @@ impl Step {
         match (self, value) {
             (Step::Scalar(kind), _) => put_scalar(kind, value, out),
             (Step::Enum(numbers), Value::String(symbol)) => {
-                let unknown = || FormatError::data("the string is none of the enum's names");
+                let unknown = || FormatError::data("the string is not one of the enum's names");
                 let number = numbers.get(symbol.as_str()).ok_or_else(unknown)?;
                 put_scalar(&Kind::Int32, &Value::Int32(*number), out)
             }

@@ -17,7 +17,7 @@ pub(super) fn scalar(
     field: Option<&FieldDescriptor>,
 ) -> Result<SchemaBuilder, FormatError> {
     let (type_, name) =
-        scalars::connect_type(kind).ok_or_else(|| FormatError::schema("it is no scalar"))?;
+        scalars::connect_type(kind).ok_or_else(|| FormatError::schema("it is not a scalar"))?;
     let stated = field.and_then(|field| compile::meta(field, "connect.type"));
     Ok(match (type_, stated.as_deref(), name) {
         (Type::Int32, Some("int8"), _) => SchemaBuilder::new(Type::Int8),

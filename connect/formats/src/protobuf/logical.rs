@@ -128,7 +128,7 @@ impl Logical {
     }
 
     fn invalid(self) -> FormatError {
-        FormatError::data(format!("the value is no valid {}", self.message().0))
+        FormatError::data(format!("the value is not a valid {}", self.message().0))
     }
 }
 

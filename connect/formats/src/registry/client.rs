@@ -106,7 +106,7 @@ impl RegistryClient {
         let version = version.map_or("latest".to_owned(), |number| number.to_string());
         let path = format!("{}/versions/{version}", subject_path(subject)?);
         let stored: Stored = self.transport.ask(&path, None).await?;
-        let no_id = || RegistryError::Unusable("the registry's answer has no id".to_owned());
+        let no_id = || RegistryError::Unusable("the registry's response has no id".to_owned());
         Ok((stored.id.ok_or_else(no_id)?, self.complete(stored).await?))
     }
 

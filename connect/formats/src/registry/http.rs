@@ -60,7 +60,7 @@ impl Http {
         match tokio::time::timeout(self.timeout, exchange).await {
             Ok(Ok(answer)) => Ok(answer),
             Ok(Err(error)) if error.is::<LengthLimitError>() => Err(RegistryError::Unusable(
-                format!("the answer of {url} is longer than {MAX_ANSWER_BYTES} bytes"),
+                format!("the response from {url} is longer than {MAX_ANSWER_BYTES} bytes"),
             )),
             Ok(Err(error)) => Err(unavailable(cause(&*error))),
             Err(_) => Err(unavailable(format!("no answer within {} ms", self.timeout.as_millis()))),

@@ -91,7 +91,7 @@ impl Transport {
         let unavailable = |why| RegistryError::Unavailable { url: endpoint.url.clone(), why };
         if status.is_success() {
             return serde_json::from_slice(&answer).map_err(|error| {
-                unavailable(format!("the answer is not that of a schema registry: {error}"))
+                unavailable(format!("the response is not from a schema registry: {error}"))
             });
         }
         let answer: Json = serde_json::from_slice(&answer).unwrap_or_default();

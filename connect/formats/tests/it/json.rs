@@ -39,7 +39,7 @@ fn decimals_as_numbers_keep_every_digit() {
     let (text, bytes) = write(&format, &logical::decimal(2).build(), &value);
     assert_eq!(bytes, digits.as_bytes());
     assert_eq!(read(&format, &text, &bytes).unwrap().value, value);
-    assert_refused(read(&format, &text, b"0.001"), "no decimal of scale 2");
+    assert_refused(read(&format, &text, b"0.001"), "not a decimal of scale 2");
 }
 
 #[test]

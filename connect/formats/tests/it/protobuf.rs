@@ -119,7 +119,7 @@ fn what_cannot_be_held_is_refused() {
     let format = Protobuf::default();
     assert_refused(read(&format, SHOP, b"\0"), "shop.Tree contains itself");
     assert_refused(read(&format, SHOP, b"\x02\x08"), "no message at [4]");
-    assert_refused(read(&format, SHOP, &[ORDER, b"\x10\x01"].concat()), "none of the enum's");
+    assert_refused(read(&format, SHOP, &[ORDER, b"\x10\x01"].concat()), "not one of the enum's");
     assert_refused(
         read(&format, &"message A { /* } **/ // }\n".repeat(10_000), b"\0"),
         "levels deep",

@@ -10,8 +10,8 @@ pub(super) fn errors_def() -> ConfigDef {
             ConfigKey::with_default(ERRORS_RETRY_TIMEOUT, ConfigType::Long, "0")
                 .doc(
                     Importance::Medium,
-                    "How long an operation that failed is tried again, in milliseconds; 0 is not at all and -1 is \
-                     without end.",
+                    "How long a failed operation is retried, in milliseconds; 0 disables retries \
+                     and -1 retries indefinitely.",
                 )
                 .check(Validator::at_least(-1))
                 .show(ERRORS, 1, Width::Medium, "Retry Timeout for Errors"),
@@ -20,8 +20,7 @@ pub(super) fn errors_def() -> ConfigDef {
             ConfigKey::with_default(ERRORS_RETRY_DELAY_MAX_MS, ConfigType::Long, "60000")
                 .doc(
                     Importance::Medium,
-                    "Longest time between two attempts, in milliseconds. The first is 300 ms and each next twice \
-                     the last.",
+                    "The maximum delay between retries, in milliseconds. The delay starts at 300 ms and doubles.",
                 )
                 .check(Validator::at_least(1))
                 .show(ERRORS, 2, Width::Medium, "Maximum Delay Between Retries for Errors"),
@@ -59,8 +58,7 @@ pub(super) fn dead_letters_def() -> ConfigDef {
             ConfigKey::with_default(DLQ_TOPIC, ConfigType::String, "")
                 .doc(
                     Importance::Medium,
-                    "The topic that takes the records which cannot be handled, when errors are tolerated. Empty: \
-                     they are dropped.",
+                    "The topic for failed records when errors are tolerated. Empty: they are dropped.",
                 )
                 .show(ERRORS, 6, Width::Medium, "Dead Letter Queue Topic Name"),
         )
@@ -68,8 +66,8 @@ pub(super) fn dead_letters_def() -> ConfigDef {
             ConfigKey::with_default(DLQ_REPLICATION_FACTOR, ConfigType::Short, "-1")
                 .doc(
                     Importance::Medium,
-                    "Replicas of the dead letter topic when it does not exist yet; -1 is the broker's default (Kafka's \
-                     default here is 3, which one broker cannot make).",
+                    "The replication factor for creating the dead letter topic; -1 is the \
+                     broker's default (Kafka's default is 3, which fails on a single broker).",
                 )
                 .check(Validator::at_least(-1))
                 .show(ERRORS, 7, Width::Medium, "Dead Letter Queue Topic Replication Factor"),

@@ -17,8 +17,9 @@ fn topic_creation_def() -> ConfigDef {
             ConfigKey::optional(TOPIC_CREATION_PARTITIONS, ConfigType::Int)
                 .doc(
                     Importance::Low,
-                    "Partitions of the topics that this connector makes; -1 is the broker's default. When neither \
-                     this nor the replication factor is given, the broker's automatic creation decides.",
+                    "The partition count of topics that this connector creates; -1 is the \
+                     broker's default. If neither this nor the replication factor is set, the \
+                     broker's automatic topic creation applies.",
                 )
                 .check(Validator::at_least(-1))
                 .show(TOPIC_CREATION, 1, Width::Short, "Partitions"),
@@ -27,7 +28,7 @@ fn topic_creation_def() -> ConfigDef {
             ConfigKey::optional(TOPIC_CREATION_REPLICATION, ConfigType::Short)
                 .doc(
                     Importance::Low,
-                    "Replicas of the topics that this connector makes; -1 is the broker's default.",
+                    "The replication factor of topics that this connector creates; -1 is the broker's default.",
                 )
                 .check(Validator::at_least(-1))
                 .show(TOPIC_CREATION, 2, Width::Short, "Replication factor"),
@@ -36,12 +37,12 @@ fn topic_creation_def() -> ConfigDef {
             ConfigKey::with_default("topic.creation.groups", ConfigType::List, "")
                 .doc(
                     Importance::Low,
-                    "Groups of topics with settings of their own. This worker has the group 'default' only.",
+                    "Groups of topics with separate settings. This worker supports only the group 'default'.",
                 )
                 .check(Validator::Custom(|text| match text {
                     "" => Ok(()),
-                    _ => Err("this worker has no groups of topics yet; use the keys of \
-                              topic.creation.default, or make the topics before"
+                    _ => Err("this worker does not support topic creation groups yet; use the keys of \
+                     topic.creation.default, or create the topics in advance"
                         .to_owned()),
                 }))
                 .show(TOPIC_CREATION, 3, Width::Long, "Topic Creation Groups"),
@@ -54,8 +55,8 @@ fn exactly_once_def() -> ConfigDef {
             ConfigKey::with_default(EXACTLY_ONCE_SUPPORT, ConfigType::String, "requested")
                 .doc(
                     Importance::Medium,
-                    "'required': the configuration is refused unless the worker and the connector deliver exactly once. \
-                     'requested': it is taken either way.",
+                    "'required': the configuration is rejected unless the worker and the \
+                     connector deliver exactly once. 'requested': it is accepted either way.",
                 )
                 .check(Validator::Custom(|text| one_of_any_case(text, &["required", "requested"])))
                 .show(EXACTLY_ONCE, 1, Width::Short, "Exactly once support"),
@@ -74,7 +75,7 @@ fn exactly_once_def() -> ConfigDef {
             ConfigKey::optional(TRANSACTION_INTERVAL_MS, ConfigType::Long)
                 .doc(
                     Importance::Low,
-                    "That interval in milliseconds. Without this key it is the worker's offset.flush.interval.ms.",
+                    "The transaction interval in milliseconds. Defaults to the worker's offset.flush.interval.ms.",
                 )
                 .check(Validator::at_least(0))
                 .show(EXACTLY_ONCE, 3, Width::Short, "Transaction boundary interval"),

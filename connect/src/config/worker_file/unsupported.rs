@@ -43,7 +43,7 @@ pub(super) fn check(
         let problem = |message| ConfigProblem { key: key.clone(), message };
         let is_distributed_only = group.key(key).is_some() || is_topic_config(key);
         let verdict = if is_distributed_only && mode == Mode::Standalone {
-            Verdict::NoEffect("a standalone worker has no group and no topics of its own")
+            Verdict::NoEffect("a standalone worker has no group and no internal topics")
         } else if is_distributed_only || def.key(key).is_some() {
             Verdict::Holds
         } else {
@@ -52,7 +52,7 @@ pub(super) fn check(
         match verdict {
             Verdict::Holds => {}
             Verdict::NoEffect(why) => warnings.push(problem(format!("{key} has no effect: {why}"))),
-            Verdict::Refused(why) => problems.push(problem(format!("{key} is refused: {why}"))),
+            Verdict::Refused(why) => problems.push(problem(format!("{key} is rejected: {why}"))),
         }
     }
 }

@@ -31,7 +31,7 @@ const MAX_JOURNAL_BYTES: u64 = 16 << 20;
 pub enum JournalError {
     #[error("cannot {what} {path}: {source}")]
     Io { what: &'static str, path: PathBuf, source: io::Error },
-    #[error("another connector's task writes {path}; each sink needs a file of its own")]
+    #[error("another connector's task writes {path}; each sink needs a separate file")]
     Locked { path: PathBuf },
     #[error(
         "{path} is damaged ({why}); remove it to append to the file as it is, which may hold some records twice"
@@ -90,7 +90,7 @@ impl JournaledFile {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let journal = path.with_file_name(format!(".{name}.journal"));
         if let Some(folder) = path.parent() {
-            std::fs::create_dir_all(folder).map_err(at("create the folder", folder))?;
+            std::fs::create_dir_all(folder).map_err(at("create the directory", folder))?;
         }
         let (file, mut length) = open_locked(path)?;
         let mut state = load(&journal)?.unwrap_or_default();
@@ -99,7 +99,7 @@ impl JournaledFile {
                 file = %path.display(),
                 from = length,
                 to = state.length,
-                "cutting off what was written after the last flush; it will be written again"
+                "truncating data written after the last flush; it will be written again"
             );
             file.set_len(state.length).map_err(at("truncate", path))?;
             length = state.length;
@@ -324,7 +324,7 @@ mod tests {
         assert_eq!(std::fs::read(&path).unwrap(), b"one\n");
         assert_eq!(start(&mut file, None), Some(1), "killed between journal and first commit");
         assert_eq!(start(&mut file, Some(1)), None, "the commit is the same");
-        assert_eq!(start(&mut file, Some(2)), None, "somebody moved the offsets");
+        assert_eq!(start(&mut file, Some(2)), None, "the offsets were changed externally");
     }
 
     #[test]

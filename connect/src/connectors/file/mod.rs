@@ -43,7 +43,7 @@ fn check_file(path: &str) -> Result<(), String> {
         return Err("a worker has no standard input or output; name a file".to_owned());
     }
     if path.contains('\0') {
-        return Err("a path holds no NUL".to_owned());
+        return Err("a path must not contain NUL".to_owned());
     }
     Ok(())
 }

@@ -39,7 +39,8 @@ impl Connector for FileStreamSinkConnector {
                 ConfigKey::required(FILE, ConfigType::String)
                     .doc(
                         Importance::High,
-                        "The text file to append to. A relative path is below the worker's folder for files.",
+                        "The text file to append to. A relative path is resolved against the \
+                         worker's files directory.",
                     )
                     .check(Validator::Custom(check_file)),
             )
@@ -316,6 +317,6 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let _first = start(dir.path(), "{value}").await.unwrap();
         let error = start(dir.path(), "{value}").await.err().unwrap().to_string();
-        assert!(error.contains("each sink needs a file of its own"), "{error}");
+        assert!(error.contains("each sink needs a separate file"), "{error}");
     }
 }

@@ -78,18 +78,19 @@ impl Connector for FileStreamSourceConnector {
                 ConfigKey::required(FILE, ConfigType::String)
                     .doc(
                         Importance::High,
-                        "The text file to follow. A relative path is below the worker's folder for files.",
+                        "The text file to follow. A relative path is resolved against the \
+                         worker's files directory.",
                     )
                     .check(Validator::Custom(check_file)),
             )
             .define(
                 ConfigKey::required(TOPIC, ConfigType::String)
-                    .doc(Importance::High, "The topic that takes the lines.")
+                    .doc(Importance::High, "The topic to write the lines to.")
                     .check(Validator::NonEmpty),
             )
             .define(
                 ConfigKey::with_default(BATCH_SIZE, ConfigType::Int, "2000")
-                    .doc(Importance::Low, "Most lines that are read at once.")
+                    .doc(Importance::Low, "The maximum number of lines per read.")
                     .check(Validator::Range { min: Some(1), max: Some(MAX_BATCH_SIZE) }),
             )
             .define(

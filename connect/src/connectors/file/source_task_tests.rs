@@ -111,7 +111,7 @@ async fn a_folder_in_the_place_of_the_file_fails_the_task() {
     std::fs::create_dir(dir.path().join("in.txt")).unwrap();
     let mut task = started(dir.path(), None).await;
     let error = task.poll().await.unwrap_err().to_string();
-    assert!(error.contains("no regular file"), "{error}");
+    assert!(error.contains("not a regular file"), "{error}");
 }
 
 #[tokio::test]

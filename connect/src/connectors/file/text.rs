@@ -34,7 +34,8 @@ pub fn encoding(name: &str) -> Result<&'static Encoding, String> {
     Encoding::for_label_no_replacement(name.as_bytes())
         .filter(|encoding| *encoding != ISO_2022_JP)
         .ok_or_else(|| {
-            "there is no such encoding; UTF-8, UTF-16LE, UTF-16BE, ISO-8859-1 and windows-1252 are some that there are"
+            "there is no such encoding; supported encodings include UTF-8, UTF-16LE, UTF-16BE, \
+             ISO-8859-1 and windows-1252"
                 .to_owned()
         })
 }

@@ -97,7 +97,7 @@ fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DataError> {
         Ok(text) => serde_json::from_str(text),
         Err(_) => serde_json::from_slice(bytes),
     };
-    parsed.map_err(|e| DataError::new(format!("the bytes are no JSON: {e}")))
+    parsed.map_err(|e| DataError::new(format!("the bytes are not JSON: {e}")))
 }
 
 impl Converter for JsonConverter {

@@ -158,7 +158,8 @@ fn outcome(status: StatusCode, body: Json) -> Result<Json, HerderError> {
         return Ok(body);
     }
     let message = body.get("message").and_then(Json::as_str);
-    let message = message.map_or_else(|| format!("Another worker answers {status}"), str::to_owned);
+    let message =
+        message.map_or_else(|| format!("Another worker returned {status}"), str::to_owned);
     Err(match status {
         StatusCode::BAD_REQUEST => HerderError::BadRequest(message),
         StatusCode::FORBIDDEN => HerderError::Forbidden(message),

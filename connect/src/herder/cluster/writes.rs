@@ -171,7 +171,7 @@ async fn within_lease(
 }
 
 fn no_longer_leader() -> HerderError {
-    let why = "This worker has ceased to be the leader; the request may have taken effect";
+    let why = "This worker is no longer the leader; the request may have taken effect";
     HerderError::Timeout(why.to_owned())
 }
 

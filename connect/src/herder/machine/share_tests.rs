@@ -63,7 +63,7 @@ fn the_owner_writes_its_status_again_after_a_former_owners() {
     }
     assert_eq!(machine.handle(Event::Status(own)), []);
     let successor = status(task(0), State::Running, "w2", 6);
-    assert_eq!(machine.handle(Event::Status(successor)), [], "the group has gone on");
+    assert_eq!(machine.handle(Event::Status(successor)), [], "the group has advanced");
 }
 
 #[test]

@@ -23,7 +23,7 @@ pub(super) fn encode(
 /// Takes a record in. One that is not in Kafka's format is passed over, and gives false: the offset before it holds.
 pub(super) fn apply(offsets: &mut BTreeMap<String, Offsets>, record: &LogRecord) -> bool {
     let Some((connector, partition)) = record.key.as_deref().and_then(parse_key) else {
-        tracing::warn!("a record of the offset topic is not in Kafka's format; passing over it");
+        tracing::warn!("a record of the offset topic is not in Kafka's format; skipping it");
         return false;
     };
     let name = canonical(&partition);
@@ -39,7 +39,7 @@ pub(super) fn apply(offsets: &mut BTreeMap<String, Offsets>, record: &LogRecord)
             tracing::warn!(
                 connector,
                 partition = name,
-                "an offset cannot be read; the one before it holds"
+                "an offset cannot be read; keeping the previous one"
             );
             return false;
         }

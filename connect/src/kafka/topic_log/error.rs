@@ -6,7 +6,7 @@ use protocol::ErrorCode;
 /// Why an internal topic cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    #[error("cannot make the topic {topic}: {error}")]
+    #[error("cannot create the topic {topic}: {error}")]
     Create { topic: String, error: ApiError },
     #[error(
         "the topic {topic} must have cleanup.policy=compact and has {policy}: what the worker keeps there would be lost"

@@ -215,7 +215,7 @@ impl SinkLoop {
             }
             Err(error) if error.is_retriable() => {
                 let error = Hidden::of_task().in_error(error);
-                tracing::warn!(task = %self.errors.id, %error, "records were not taken; putting them again");
+                tracing::warn!(task = %self.errors.id, %error, "the sink did not accept records; retrying");
                 (at.again, at.refusal) = (Some((records, next)), error.to_string());
                 Ok(())
             }

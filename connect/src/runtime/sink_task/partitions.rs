@@ -123,7 +123,7 @@ impl SinkLoop {
         for (partition, offset) in &starts {
             at.consumer
                 .seek(partition, *offset)
-                .map_err(|e| ConnectError::fatal(format!("cannot go to the offset: {e}")))?;
+                .map_err(|e| ConnectError::fatal(format!("cannot seek to the offset: {e}")))?;
         }
         let moved = starts.keys().cloned().collect();
         // A start ahead of the committed offset is flushed already, and is to be committed.

@@ -55,7 +55,7 @@ async fn a_stray_worker_does_not_move_the_workers_of_a_shared_config_topic() {
         } else {
             KafkaWorker::stray(&platform, offset).await
         };
-        eventually("the worker says why", || async {
+        eventually("the worker reports the reason", || async {
             let shown = format!("{name}: {:?}", worker.herder().cluster_id());
             if shown.contains("config.storage.topic") { Ok(()) } else { Err(shown) }
         })
@@ -86,7 +86,7 @@ async fn a_stray_leader_does_not_move_the_workers_of_a_shared_config_topic() {
     other.status_topic = "other-status".to_owned();
     let (stray, starts) = (join(other).await, probe::runs("unmoved")[0].starts);
     let worker = Worker::start(config).await.unwrap();
-    eventually("the worker says why", || async {
+    eventually("the worker reports the reason", || async {
         assert_eq!(probe::runs("unmoved")[0].starts, starts, "the worker has moved");
         let shown = format!("{:?}", worker.herder().cluster_id());
         if shown.contains("config.storage.topic") { Ok(()) } else { Err(shown) }
@@ -155,7 +155,7 @@ async fn a_worker_with_the_url_of_another_gets_nothing_until_that_has_left() {
     let mut config = member_config(&platform);
     config.advertised_url = Some(first.rest_addr().to_string());
     let second = Worker::start(config).await.unwrap();
-    eventually("the second worker says why", || async {
+    eventually("the second worker reports the reason", || async {
         let shown = format!("{:?}", second.herder().connectors());
         if shown.contains("--advertise-url") { Ok(()) } else { Err(shown) }
     })

@@ -76,7 +76,7 @@ async fn a_worker_joins_again_though_a_task_was_suspended_while_it_connected() {
         assert_eq!(probe::runs("beside")[0].starts, 1);
         alone.worker.shutdown().await;
     };
-    tokio::time::timeout(PATIENCE, test).await.expect("the tasks do not go on");
+    tokio::time::timeout(PATIENCE, test).await.expect("the tasks did not resume");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -94,5 +94,5 @@ async fn a_worker_joins_again_though_a_task_was_suspended_while_it_fenced_earlie
         alone.assert_written(&["one", "two"]).await;
         alone.worker.shutdown().await;
     };
-    tokio::time::timeout(PATIENCE, test).await.expect("the task does not go on");
+    tokio::time::timeout(PATIENCE, test).await.expect("the task did not resume");
 }

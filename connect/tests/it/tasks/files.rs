@@ -75,7 +75,7 @@ impl SinkTask for Files {
                 return Ok(());
             }
             if !std::mem::replace(&mut self.has_failed, true) {
-                return Err(ConnectError::retriable("the store is away"));
+                return Err(ConnectError::retriable("the store is unavailable"));
             }
             let offsets: Vec<i64> = self.open.iter().map(|record| record.offset).collect();
             append(&self.out, &format!("{offsets:?}\n"));

@@ -45,8 +45,8 @@ fn every_api_is_authorized_as_by_kafka() -> Result<()> {
         differences.join("\n")
     );
     let refused = ours.values().filter(|answer| answer.contains("AUTHORIZATION_FAILED")).count();
-    ensure!(refused > 0 && refused < ours.len(), "{refused} of {} are refused", ours.len());
-    eprintln!("{} answers as Kafka's, {refused} of them refusals", ours.len());
+    ensure!(refused > 0 && refused < ours.len(), "{refused} of {} are rejected", ours.len());
+    eprintln!("{} responses match Kafka's, {refused} of them errors", ours.len());
     Ok(())
 }
 

@@ -24,7 +24,7 @@ fn a_roll_does_not_finish_off_a_deleted_claim() -> Result<()> {
         brokers.apply(3, &[], &["num.partitions: '2'"])?;
         let says = "PersistentVolumeClaim data-deleted-claim-1 was deleted";
         let message = scenario
-            .step("the object says what to do", || brokers.until_says("VolumeLost", says))?;
+            .step("the status explains what to do", || brokers.until_says("VolumeLost", says))?;
         eprintln!("{message}");
         std::thread::sleep(WATCHED);
         ensure!(before == brokers.pods()?, "a pod was replaced or restarted");

@@ -35,7 +35,7 @@ fn a_volume_is_replaced_on_request_and_by_policy() -> Result<()> {
         // Killed with its disk, and once more by the operator: the pod that waits for the lost volume goes with its claim.
         scenario.hurts(&brokers.pod_name(2), 2);
         scenario.step("a volume is lost", || scenario.claim(2).lose())?;
-        let message = scenario.step("the object says what to do", || {
+        let message = scenario.step("the status explains what to do", || {
             brokers.until_says("VolumeLost", "whenLost: Replace")
         })?;
         eprintln!("{message}");

@@ -26,7 +26,7 @@ fn a_node_is_switched_off_and_on_again() -> Result<()> {
         }
         let off = Off::switch(&node)?;
         scenario.step("NotReady", || off.wait_until_not_ready())?;
-        scenario.step("the object says so", || brokers.until_says("PodsNotReady", &pods[0]))?;
+        scenario.step("the status reports it", || brokers.until_says("PodsNotReady", &pods[0]))?;
         std::thread::sleep(LASTS);
         scenario.step("the node is back", || off.switch_on())?;
         scenario.step("all is well again", || brokers.wait_until_ready(3))

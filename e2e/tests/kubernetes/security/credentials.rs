@@ -35,7 +35,7 @@ pub(super) fn rotate_password(
     in_overlap()?;
     let no_overlap = r#"{"spec": {"rotation": {"overlapSeconds": 0}}}"#;
     namespace.kubectl(&["patch", &object, "--type=merge", "--patch", no_overlap], "")?;
-    wait::until("the old password to be refused", DEADLINE, || {
+    wait::until("the old password to be rejected", DEADLINE, || {
         let refusal = list(&old).err().map(|error| error.to_string()).unwrap_or_default();
         ensure!(refusal.contains("invalid credentials"), "it is not: {refusal}");
         Ok(())

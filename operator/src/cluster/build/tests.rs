@@ -160,7 +160,7 @@ fn a_person_can_ask_for_a_restart() {
     assert!(!was_current);
     assert!(current(&object, &after).0, "once");
     object.annotations_mut().clear();
-    assert!(current(&object, &after).0, "nobody asks any more");
+    assert!(current(&object, &after).0, "the request was withdrawn");
 }
 
 #[test]
@@ -214,7 +214,7 @@ fn a_broker_that_comes_later_has_the_image_of_the_others() {
 fn what_cannot_be_is_refused_with_a_sentence() {
     let refuse = |spec| match wanted(spec, &Live::default()) {
         Err(Verdict::Stalled(reason, message)) => (reason, message),
-        other => panic!("not refused: {other:?}"),
+        other => panic!("not rejected: {other:?}"),
     };
     let (reason, _) = refuse(serde_json::json!({"brokers": {"replicas": 0}}));
     assert_eq!(reason, Reason::InvalidSpec);

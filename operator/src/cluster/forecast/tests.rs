@@ -92,7 +92,7 @@ async fn restarts_name_the_fields_and_what_is_away_meanwhile() {
         said(&change, &fields).await,
         [
             "brokers 0, 1, 2 would be restarted, one at a time, for spec.config.a, b, c, d and 2 more",
-            "while a broker restarts, what only it has is away: lonely"
+            "unavailable while their only broker restarts: lonely"
         ]
     );
     let zones = Change { together: 2, ..change };
@@ -106,7 +106,7 @@ fn brokers_that_do_not_answer_are_no_promise() {
     let toll = nobody_said(super::BROKERS_TIMEOUT);
     let said = sentences(&change, &toll, &[]);
     assert_eq!(said.len(), 4);
-    assert!(said[0].ends_with("is not known: nobody said within 1 s"), "{}", said[0]);
+    assert!(said[0].ends_with("is not known: no response within 1 s"), "{}", said[0]);
     let silent = Toll { silent: Some(Ok(BTreeSet::new())), ..toll };
     assert_eq!(sentences(&change, &silent, &[]).len(), 3);
 }

@@ -40,7 +40,7 @@ pub(super) async fn ask(change: &Change, brokers: &impl Brokers) -> Toll {
 
 /// When the brokers took too long: a failure in the place of each answer.
 pub(super) fn nobody_said(within: Duration) -> Toll {
-    let failure = SafetyFailure::Unknown(format!("nobody said within {} s", within.as_secs()));
+    let failure = SafetyFailure::Unknown(format!("no response within {} s", within.as_secs()));
     Toll {
         all: Some(Err(failure.clone())),
         going: Some(Err(failure.clone())),

@@ -106,7 +106,7 @@ fn silent(change: &Change, toll: &Toll) -> Option<String> {
     match &toll.silent {
         Some(Ok(topics)) if !topics.is_empty() => {
             let topics: Vec<String> = topics.iter().cloned().collect();
-            Some(format!("while a broker restarts, what only it has is away: {}", names(&topics)))
+            Some(format!("unavailable while their only broker restarts: {}", names(&topics)))
         }
         Some(Err(failure)) => {
             Some(format!("whether every topic is served meanwhile is not known: {failure}"))

@@ -126,10 +126,12 @@ fn unreadable(cluster: &str) -> Verdict {
 fn missing(cluster: &str) -> Verdict {
     let name = names::identity(cluster);
     let text = format!(
-        "the volumes of a cluster are there, and ConfigMap {name}, which says which cluster it is, is not: restore it; or make \
-         it anew with the cluster.id that meta.properties on the volumes has, and the ids of the first voters, such as 0,1,2: \
-         kubectl create configmap {name} --from-literal=clusterId=ID --from-literal=voters=IDS, and --from-literal=security=required if it was protected; \
-         or delete the volumes to begin anew"
+        "the volumes of a cluster exist, but ConfigMap {name}, which identifies the cluster, is \
+         missing: restore it; or recreate it with the cluster.id from meta.properties on the \
+         volumes and the ids of the initial voters, such as 0,1,2: kubectl create configmap \
+         {name} --from-literal=clusterId=ID --from-literal=voters=IDS, and \
+         --from-literal=security=required if it was protected; or delete the volumes to start \
+         over"
     );
     Verdict::stalled(Reason::IdentityLost, text)
 }

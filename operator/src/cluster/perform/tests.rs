@@ -23,7 +23,7 @@ async fn an_intent_is_published_only_if_a_person_has_to_act() {
     let (api, ctx) = FakeApi::start().await;
     let cluster = cluster();
     let intend = Action::Intend(Box::default());
-    let working = Verdict::working(Reason::ReplacingVolume, "broker 1 has everything again");
+    let working = Verdict::working(Reason::ReplacingVolume, "broker 1 has recovered all data");
     announce(&cluster, &ctx, &intend, &working).await;
     assert_eq!(api.notes(), [""; 0]);
     let stalled = Verdict::stalled(Reason::VolumeLost, "partitions of topic orders have no leader");

@@ -35,14 +35,14 @@ pub(super) fn elect(topics: &[String]) -> String {
 /// How a cluster of one broker begins anew.
 pub(super) fn begin_anew(situation: &Situation, broker: &Seen) -> String {
     let command = give_up(situation, broker);
-    format!("to begin anew, without any topic or record: {command}")
+    format!("to start over, without any topic or record: {command}")
 }
 
 /// How a cluster of several brokers begins anew.
 pub(super) fn begin_all_anew(situation: &Situation) -> String {
     let identity = names::identity(&situation.name);
     format!(
-        "to begin anew, without any topic or record: delete the Cluster, all its PersistentVolumeClaims and ConfigMap {identity}, \
-         and apply it again"
+        "to start over, without any topic or record: delete the Cluster, all its \
+         PersistentVolumeClaims and ConfigMap {identity}, and apply it again"
     )
 }

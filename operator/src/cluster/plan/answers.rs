@@ -48,9 +48,7 @@ impl Answers {
     /// for too few replicas is left out: it may have numbers that change with every write, and each new status starts another pass.
     pub(crate) fn shortcomings(&self) -> Option<String> {
         let too_few = self.no_copies.keys().map(|topic| {
-            format!(
-                "topic {topic} has fewer replicas than it should, and the operator's log says why"
-            )
+            format!("topic {topic} has fewer replicas than it should; see the operator's log")
         });
         let unknown = self.by_question.iter().filter_map(|asked| match asked {
             (Question::Copies(topic), Err(_)) => {
@@ -79,7 +77,8 @@ impl Answers {
             None => Err(Step::Ask(question)),
             Some(Err(failure)) => Err(Step::Wait(unknown(doing, failure))),
             Some(Ok(answer)) => read(answer).ok_or_else(|| {
-                let odd = SafetyFailure::Unknown("the answer is to another question".to_owned());
+                let odd =
+                    SafetyFailure::Unknown("the response does not match the request".to_owned());
                 Step::Wait(unknown(doing, &odd))
             }),
         }

@@ -27,7 +27,7 @@ pub(super) fn call_back(
         let topics = advice::partitions_of(&alone.sole_topics);
         let came = format!("{topics} came to broker {id} while it stopped");
         if situation.claims.contains(&id) {
-            let text = format!("{text}: {came}, so it starts again and gives them away");
+            let text = format!("{text}: {came}, so it starts again to move them off");
             return Ok(Some(act(Action::Create(vec![id]), Reason::ScalingDown, text)));
         }
         let claim = names::volume(&situation.name, id);

@@ -20,7 +20,7 @@ fn more_of(topic: &OwnTopic, situation: &Situation, answers: &Answers) -> Concer
     if wanted < 2 || answers.no_copies(topic.name).is_some() {
         return None;
     }
-    let copies = match answers.copies("checking the cluster's own topics", topic.name) {
+    let copies = match answers.copies("checking the cluster's internal topics", topic.name) {
         Ok(copies) => copies?,
         Err(step @ Step::Ask(_)) => return Some(step),
         Err(_) => return None,

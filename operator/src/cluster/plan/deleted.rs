@@ -30,8 +30,9 @@ pub(super) fn held_by_pod(situation: &Situation) -> Concern {
         )
     };
     let text = format!(
-        "PersistentVolumeClaim {claim} was deleted, and goes with all records on it when pod {pod} stops, so nothing is restarted; \
-         to keep the volume, set persistentVolumeReclaimPolicy: Retain on its PersistentVolume; {another}"
+        "PersistentVolumeClaim {claim} was deleted, and all records on it are lost when pod \
+         {pod} stops, so nothing is restarted; to keep the volume, set \
+         persistentVolumeReclaimPolicy: Retain on its PersistentVolume; {another}"
     );
     Some(Step::Wait(Verdict::stalled(Reason::VolumeLost, text)))
 }
@@ -57,7 +58,7 @@ pub(super) fn replace_gone(situation: &Situation, answers: &Answers) -> Concern 
 fn found_anew(situation: &Situation, broker: &Seen) -> Gate<Step> {
     let (id, claim) = (broker.id, names::volume(&situation.name, broker.id));
     if broker.given_up {
-        let text = format!("broker {id} begins the cluster anew, with an empty volume");
+        let text = format!("broker {id} recreates the cluster with an empty volume");
         let empty = Action::Empty { id, claim_uid: String::new(), anew: true };
         return Ok(act(empty, Reason::ReplacingVolume, text));
     }
@@ -116,7 +117,8 @@ fn have_join(situation: &Situation, answers: &Answers, broker: &Seen) -> Gate<St
     }
     let anew = advice::begin_all_anew(situation);
     let text = format!(
-        "PersistentVolumeClaim {claim} was deleted, and with it the only vote on the cluster's metadata: restore it, or, {anew}"
+        "PersistentVolumeClaim {claim} was deleted, and with it the only voter of the metadata \
+         quorum: restore it, or, {anew}"
     );
     Err(Step::Wait(Verdict::stalled(Reason::VolumeLost, text)))
 }

@@ -41,14 +41,13 @@ fn joins(situation: &Situation, broker: &Seen) -> Gate {
     }
     let pod = situation.pod(broker.id);
     let text =
-        format!("{text}: pod {pod} restarts, to learn that it joins the cluster with an empty one");
+        format!("{text}: pod {pod} restarts, so that it can join the cluster with an empty one");
     Err(act(Action::Replace(vec![broker.id]), Reason::ReplacingVolume, text))
 }
 
 /// A broker that joins is told whom to look for.
 pub(super) fn unwritten(id: i32) -> Step {
-    let text =
-        format!("{} waits until it is written down who votes in the metadata quorum", doing(id));
+    let text = format!("{} waits until the voters of the metadata quorum are recorded", doing(id));
     wait(Reason::ReplacingVolume, text)
 }
 
@@ -69,7 +68,7 @@ pub(super) fn may_be_emptied(
             Request::Safely => Err(Step::Wait(Verdict::stalled(
                 Reason::ReplaceBlocked,
                 format!(
-                    "{text}: no other broker has what is on it; {}",
+                    "{text}: no other broker has its data; {}",
                     advice::begin_anew(situation, broker)
                 ),
             ))),
@@ -105,7 +104,8 @@ fn elsewhere(situation: &Situation, broker: &Seen, left: &ReplicasAnswer) -> Gat
     match left.sole {
         Some(0) => Ok(()),
         None => {
-            let text = format!("{text}: the brokers do not say what is in sync elsewhere");
+            let text =
+                format!("{text}: the brokers do not report which replicas are in sync elsewhere");
             Err(wait(Reason::SafetyUnknown, text))
         }
         Some(_) if others_come => {
@@ -149,6 +149,6 @@ fn may_stop(answers: &Answers, broker: &Seen, request: Request, text: &str) -> G
     if obstacle.is_none() && !answer.reasons.is_empty() {
         return Ok(());
     }
-    let why = obstacle.map_or("the brokers say that it is not safe", |r| &r.message);
+    let why = obstacle.map_or("the brokers report that it is not safe", |r| &r.message);
     Err(wait(Reason::ReplacingVolume, format!("{text} waits: {why}")))
 }

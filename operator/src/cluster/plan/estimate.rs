@@ -42,8 +42,8 @@ pub(super) fn words(scaling: &Scaling, allowed: Allowed, now: Timestamp) -> Stri
     let left = scaling.bytes_left.unwrap_or(0);
     if let Some(rate) = allowed.bandwidth.filter(|_| is_held_up(scaling, allowed, now)) {
         return format!(
-            "{} left, and it does not get less: new records may be written faster than the bandwidth of {} a second lets them be \
-             copied; raise it",
+            "{} left, and not decreasing: new records may be written faster than the bandwidth \
+             of {} per second can copy them; raise it",
             bytes(left),
             bytes(i64::try_from(rate).unwrap_or(i64::MAX))
         );
@@ -150,7 +150,7 @@ mod tests {
         assert_eq!(words(&growing, allowed, at(400)), "310.0 MiB left, about 5 min");
         let late = note(&growing, &moves(320 << 20), at(700));
         let text = words(&late, allowed, at(700));
-        assert!(text.contains("does not get less") && text.contains("1.0 MiB a second"), "{text}");
+        assert!(text.contains("not decreasing") && text.contains("1.0 MiB per second"), "{text}");
         // Copying has begun to win.
         let less = note(&late, &moves(200 << 20), at(800));
         assert!(words(&less, allowed, at(800)).contains("about"));

@@ -15,7 +15,7 @@ pub(super) fn raise(situation: &Situation, answers: &Answers) -> Concern {
     if situation.keep_features || !is_rolled_out || answers.same_levels().is_some() {
         return None;
     }
-    let doing = "checking the levels of features";
+    let doing = "checking feature levels";
     let features = match answers.features(doing) {
         Ok(features) => features,
         Err(step @ Step::Ask(_)) => return Some(step),

@@ -124,7 +124,7 @@ fn one_at_a_time(situation: &Situation, step: Step) -> Step {
     let is_exposed = |b: &&Seen| !is_stopped(b) && b.is_ready() && !b.keeps_pod;
     let Some(other) = situation.brokers.iter().find(is_exposed) else { return step };
     let pod = situation.pod(other.id);
-    wait(said.reason(), format!("pod {pod} is ready, and another broker's turn comes in a moment"))
+    wait(said.reason(), format!("pod {pod} is ready; continuing with the next broker shortly"))
 }
 
 fn by_order(situation: &Situation, answers: &Answers) -> Concern {
@@ -163,13 +163,13 @@ fn wait(reason: Reason, text: impl Into<String>) -> Step {
 
 /// The brokers could not say.
 fn unknown(doing: &str, failure: &SafetyFailure) -> Verdict {
-    let text = format!("{doing}: waiting until the brokers say that it is safe: {failure}");
+    let text = format!("{doing}: waiting until the brokers confirm that it is safe: {failure}");
     Verdict::working(Reason::SafetyUnknown, text)
 }
 
 /// The plan and the answers do not fit together. It cannot happen, and must not end in a step.
 pub(crate) fn too_many_questions() -> Verdict {
-    let odd = SafetyFailure::Unknown("the answers lead nowhere".to_owned());
+    let odd = SafetyFailure::Unknown("planning did not converge".to_owned());
     unknown("planning the next step", &odd)
 }
 

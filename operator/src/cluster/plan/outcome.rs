@@ -94,7 +94,7 @@ fn evacuating(
         return (noted, Verdict::stalled(Reason::ScaleDownBlocked, text));
     }
     let text = format!(
-        "{head}: {} replicas to move, {} on their way, {}",
+        "{head}: {} replicas to move, {} in progress, {}",
         moves.left,
         moves.moving,
         estimate::words(&noted, allowed, now)
@@ -123,7 +123,7 @@ fn spreading(
     }
     let noted = estimate::note(&scaling, moves, now);
     let text = format!(
-        "{}: {} replicas to move, {} on their way, {}",
+        "{}: {} replicas to move, {} in progress, {}",
         said.message(),
         moves.left,
         moves.moving,

@@ -23,7 +23,7 @@ fn refilled(situation: &Situation, answers: &Answers, replacing: &Replacing) -> 
     if !situation.is_alone() {
         let quorum = answers.quorum(&text)?;
         if !has_joined(&quorum, replacing) {
-            let text = format!("{text}: waiting until it has joined with its new data folder");
+            let text = format!("{text}: waiting until it has joined with its new data directory");
             return Err(wait(Reason::ReplacingVolume, text));
         }
     }
@@ -35,12 +35,12 @@ fn refilled(situation: &Situation, answers: &Answers, replacing: &Replacing) -> 
                 format!("{text}: {behind} of {} replicas are not in sync yet", left.replicas);
             // An older release counts those too that nobody can fill.
             if left.unelectable.is_none() && left.sole.is_some_and(|sole| sole > 0) {
-                text = format!("{text}; if this stays so, {}", advice::elect(&left.sole_topics));
+                text = format!("{text}; if this persists, {}", advice::elect(&left.sole_topics));
             }
             Ok(wait(Reason::ReplacingVolume, text))
         }
         None => {
-            let text = format!("{text}: the brokers do not say what is in sync");
+            let text = format!("{text}: the brokers do not report which replicas are in sync");
             Ok(wait(Reason::SafetyUnknown, text))
         }
     }
@@ -48,7 +48,7 @@ fn refilled(situation: &Situation, answers: &Answers, replacing: &Replacing) -> 
 
 /// The broker has everything that there is. What was only on its former volume is not waited for: nobody can bring it.
 fn filled(situation: &Situation, id: i32, left: &ReplicasAnswer) -> Step {
-    let text = format!("broker {id} has everything again");
+    let text = format!("broker {id} has recovered all data");
     if left.unelectable.is_none_or(|replicas| replicas == 0) {
         return stop(situation, text);
     }

@@ -33,7 +33,10 @@ pub(super) fn replace(situation: &Situation, answers: &Answers) -> Concern {
     };
     let id = replacing.id;
     let Some(broker) = situation.staying().find(|b| b.id == id) else {
-        return Some(stop(situation, format!("broker {id} goes, and so its volume stays")));
+        return Some(stop(
+            situation,
+            format!("broker {id} is being removed, so its volume is not replaced"),
+        ));
     };
     let volume = broker.volume.as_ref()?;
     if volume.uid == replacing.claim_uid {
@@ -161,7 +164,10 @@ fn empty_old(
         return Err(wait(Reason::ReplacingVolume, text));
     }
     let Some(request) = wish(situation, broker) else {
-        return Ok(stop(situation, format!("the volume of broker {id} stays after all")));
+        return Ok(stop(
+            situation,
+            format!("the replacement of the volume of broker {id} is cancelled"),
+        ));
     };
     ready_to_go(situation, answers, broker, request)?;
     let text = format!("{}: it is deleted, and an empty one takes its place", doing(id));
@@ -171,7 +177,7 @@ fn empty_old(
 
 pub(super) fn awaited_deletion(situation: &Situation, id: i32) -> String {
     format!(
-        "waiting until pod {} and its volume are gone; if its node is gone for good, delete the Node",
+        "waiting until pod {} and its volume are gone; if its node is permanently lost, delete the Node",
         situation.pod(id)
     )
 }

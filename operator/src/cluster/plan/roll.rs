@@ -29,7 +29,7 @@ fn may_be_corrected(situation: &Situation, answers: &Answers, broker: &Seen) -> 
     let pod = situation.pod(broker.id);
     if broker.unheard {
         let text =
-            format!("the node of pod {pod} is not heard from; its changed spec waits for that");
+            format!("the node of pod {pod} is unreachable; its changed spec waits for the node");
         return Err(wait(Reason::Rolling, text));
     }
     if broker.starting && answers.recovers(&format!("changing pod {pod}"), broker.id)? {
@@ -45,7 +45,7 @@ fn may_be_corrected(situation: &Situation, answers: &Answers, broker: &Seen) -> 
     match answers.restart(&format!("changing pod {pod}"), &unready) {
         Ok(answer) if !answer.safe => {
             let why = answer.reasons.first();
-            let why = why.map_or("the brokers say that it is not safe", |r| &r.message);
+            let why = why.map_or("the brokers report that it is not safe", |r| &r.message);
             let text = format!("pod {pod} runs and is not ready; its changed spec waits: {why}");
             Err(wait(Reason::Rolling, text))
         }
@@ -111,7 +111,8 @@ fn may_go(situation: &Situation, answers: &Answers, broker: &Seen, others: bool)
             Err(step) => return Turn::Not(step),
         }
     }
-    let why = answer.reasons.first().map_or("the brokers say that it is not safe", |r| &r.message);
+    let why =
+        answer.reasons.first().map_or("the brokers report that it is not safe", |r| &r.message);
     let more = answer.reasons.len().saturating_sub(1);
     let more = if more == 0 { String::new() } else { format!(" (and {more} more)") };
     Turn::Not(wait(Reason::Rolling, format!("{doing} waits: {why}{more}")))
@@ -121,8 +122,8 @@ fn may_go(situation: &Situation, answers: &Answers, broker: &Seen, others: bool)
 fn away(answer: &RestartAnswer) -> String {
     match answer.unavoidable.len() {
         0 => String::new(),
-        1 => "; 1 partition without another replica is away meanwhile".to_owned(),
-        more => format!("; {more} partitions without another replica are away meanwhile"),
+        1 => "; 1 partition without another replica is offline meanwhile".to_owned(),
+        more => format!("; {more} partitions without another replica are offline meanwhile"),
     }
 }
 

@@ -16,7 +16,7 @@ pub(super) fn reprieve(situation: &Situation) -> Concern {
     if back.is_empty() {
         return None;
     }
-    let text = format!("{} stays after all", listed(&back));
+    let text = format!("the removal of {} is cancelled", listed(&back));
     Some(act(Action::Order(Order::StopMoves(back)), Reason::ScalingUp, text))
 }
 

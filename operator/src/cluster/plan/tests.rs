@@ -293,7 +293,7 @@ fn a_roll_waits_for_nodes_that_are_not_heard_from() {
         world.pass(None);
     }
     assert_eq!(world.log, [""; 0]);
-    assert!(world.verdict.as_ref().unwrap().message().contains("not heard from"));
+    assert!(world.verdict.as_ref().unwrap().message().contains("is unreachable"));
     world.unheard.clear();
     world.run_passes();
     assert_eq!(world.log.len(), 5);

@@ -79,7 +79,9 @@ pub(super) async fn apply(
         }
         Err(KafkaFailure::Refused(text)) => Some(Verdict::stalled(
             Reason::BrokerRefused,
-            format!("the brokers refuse spec.config, and run on as before: {text}"),
+            format!(
+                "the brokers rejected spec.config, and keep their previous configuration: {text}"
+            ),
         )),
         Err(KafkaFailure::Later(text)) => {
             Some(Verdict::working(Reason::Applying, format!("spec.config is being set: {text}")))

@@ -119,7 +119,9 @@ impl Plan {
             return Some(Verdict::working(Reason::Applying, "spec.config is being set"));
         }
         let keys = self.foreign.join(", ");
-        let text = format!("somebody else's cluster-wide default overrides spec.config: {keys}");
+        let text = format!(
+            "a cluster-wide default set outside the operator overrides spec.config: {keys}"
+        );
         (!keys.is_empty()).then(|| Verdict::ready(text))
     }
 }

@@ -118,8 +118,8 @@ pub(super) fn unusable(error: &IssueError) -> Verdict {
 fn lost(cluster: &str) -> Verdict {
     let (own, keystore) = (authority::secret_name(cluster), names::keystore(cluster));
     let text = format!(
-        "Secret {own} does not hold the cluster's authority: restore it; or begin with a new authority, which no client trusts yet: \
-         kubectl delete secret --ignore-not-found {own} {keystore}"
+        "Secret {own} does not hold the cluster's CA: restore it; or create a new CA, which no \
+         client trusts yet: kubectl delete secret --ignore-not-found {own} {keystore}"
     );
     Verdict::stalled(Reason::IdentityLost, text)
 }

@@ -52,7 +52,8 @@ fn incomplete(listener: &Listener) -> Option<String> {
         ),
         (
             is_routed(listener) && !has_names,
-            "each broker needs a host name of its own: set bootstrap.host, and advertisedHost with {id}, such as broker-{id}.example.com",
+            "each broker needs a unique host name: set bootstrap.host, and advertisedHost with \
+             {id}, such as broker-{id}.example.com",
         ),
     ];
     if let Some((_, text)) = problems.into_iter().find(|(is_so, _)| *is_so) {

@@ -122,7 +122,8 @@ impl Protection {
             (None, None) => return None,
         };
         Some(format!(
-            "the annotation {annotation} has no effect on your own authority: put another {what} into Secret {secret}, and take the annotation away"
+            "the annotation {annotation} has no effect on a user-provided CA: put another {what} \
+             into Secret {secret}, and remove the annotation"
         ))
     }
 

@@ -35,7 +35,7 @@ async fn ask(host: &str, port: i32, security: &ClientSecurity) -> Result<Vec<i16
     stream.flush().await?;
     let length = usize::try_from(stream.read_u32().await?)?;
     if !(HEADER_BYTES..=MAX_ANSWER_BYTES).contains(&length) {
-        return Err("the answer is not that of a broker".into());
+        return Err("the response is not from a broker".into());
     }
     let mut answer = vec![0; length];
     stream.read_exact(&mut answer).await?;

@@ -14,7 +14,8 @@ pub(crate) fn check_upgrade(wanted: Wanted, live: &Live) -> Result<Wanted, Verdi
     let key = wanted.config.iter().find(|(key, value)| locks_out(key, value));
     if let (Some(broker), Some((key, _))) = (other, key) {
         let text = format!(
-            "spec.config sets {key}, with which brokers of image {} may serve nobody: take it away; spec.security protects a cluster",
+            "spec.config sets {key}, with which brokers of image {} may reject all clients: \
+             remove it, and use spec.security to protect the cluster",
             broker.image.name
         );
         return Err(Verdict::stalled(Reason::InvalidSpec, text));

@@ -104,7 +104,8 @@ fn unnoted(live: &Live) -> Stage {
 
 fn problem(protection: &Protection, object: &Cluster) -> Option<String> {
     if protection.goal == SecurityMode::Disabled && !protection.listeners.is_empty() {
-        let text = "spec.listeners are for a protected cluster: set spec.security.mode to optional or required, or take them away";
+        let text = "spec.listeners are for a protected cluster: set spec.security.mode to optional or \
+         required, or remove them";
         return Some(text.to_owned());
     }
     if protection.is_open() {
@@ -112,7 +113,8 @@ fn problem(protection: &Protection, object: &Cluster) -> Option<String> {
     }
     if let Some(key) = object.spec.config.keys().find(|key| settings::is_the_operators(key)) {
         return Some(format!(
-            "spec.config may not set {key} in a protected cluster: the operator sets it from spec.security and spec.listeners; take it away"
+            "spec.config may not set {key} in a protected cluster: the operator sets it from \
+             spec.security and spec.listeners; remove it"
         ));
     }
     let is_odd = |user: &&String| {

@@ -12,7 +12,7 @@ async fn founded() -> (FakeApi, crate::context::Context) {
     one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     start_pods(&api, 0..1, None);
     let mut identity = api.get(IDENTITY).unwrap();
-    assert_eq!(identity["data"].get("founded"), None, "nobody has answered yet");
+    assert_eq!(identity["data"].get("founded"), None, "no broker has responded yet");
     identity["data"]["founded"] = json!("true");
     api.put(IDENTITY, identity);
     api.writes();

@@ -53,7 +53,7 @@ async fn a_restart_of_all_stateful_sets_waits_for_the_brokers_word() {
     assert_eq!(reason(&api), "SafetyUnknown");
     assert_eq!(sets(&api.writes()), [""; 0]);
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
-    assert_eq!(cluster["status"]["readyReplicas"], 3, "they go on meanwhile");
+    assert_eq!(cluster["status"]["readyReplicas"], 3, "they keep running meanwhile");
 }
 
 #[tokio::test]
@@ -66,7 +66,7 @@ async fn the_restart_of_a_stateful_set_replaces_its_pod_in_its_turn() {
     assert_eq!(strategy(&api, 0), "OnDelete");
     restart(&api, 0);
     message(&api, &ctx).await;
-    assert_eq!(strategy(&api, 0), "RollingUpdate", "there is nobody to wait for");
+    assert_eq!(strategy(&api, 0), "RollingUpdate", "there is no other broker to wait for");
     let annotations = &api.get(SET).unwrap()["spec"]["template"]["metadata"]["annotations"];
     assert!(annotations.get("kubectl.kubernetes.io/restartedAt").is_some(), "{annotations}");
 }

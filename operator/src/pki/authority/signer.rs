@@ -20,21 +20,21 @@ const END: &str = "-----END CERTIFICATE-----";
 /// An authority cannot be used, or a certificate could not be made.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum IssueError {
-    #[error("the authority's certificate is no certificate in PEM")]
+    #[error("the CA certificate is not a PEM certificate")]
     Certificate,
     #[error("the certificate may not sign others: it needs CA:TRUE and the usage keyCertSign")]
     NoAuthority,
-    #[error("the authority's key is no unencrypted RSA, P-256, P-384 or Ed25519 key in PEM")]
+    #[error("the CA key is not an unencrypted RSA, P-256, P-384 or Ed25519 key in PEM")]
     Key,
-    #[error("the authority's key does not belong to its certificate")]
+    #[error("the CA key does not belong to its certificate")]
     OtherKey,
     #[error(
-        "the authority's subject cannot be written as an issuer: it may have each attribute, such as OU or DC, only once"
+        "the CA's subject cannot be written as an issuer: it may have each attribute, such as OU or DC, only once"
     )]
     Subject,
-    #[error("the authority's certificate has ended at {0}")]
+    #[error("the CA certificate expired at {0}")]
     Ended(Timestamp),
-    #[error("failed to make a certificate: {0}")]
+    #[error("failed to create a certificate: {0}")]
     Signing(#[from] rcgen::Error),
 }
 

@@ -71,7 +71,7 @@ impl LiveBrokers<'_> {
     ) -> Result<T, SafetyFailure> {
         let mut next = None;
         let mut asked = BTreeSet::new();
-        let mut last = "no broker is there to be asked".to_owned();
+        let mut last = "no broker is available".to_owned();
         let (mut leaderless, mut may_be_led) = (false, false);
         for _ in 0..MAX_TRIES {
             let Some(id) = next.take().or_else(|| self.untried(&asked)) else { break };
@@ -138,7 +138,7 @@ impl LiveBrokers<'_> {
             let body = answer.bytes().await.map_err(|e| NoAnswer::of(&e))?;
             let body = if body.is_empty() { b"null" } else { body.as_ref() };
             let read = serde_json::from_slice(body);
-            let odd = |e| NoAnswer::Silent(format!("the answer does not read: {e}"));
+            let odd = |e| NoAnswer::Silent(format!("cannot parse the response: {e}"));
             return read.map(Said::Answer).map_err(odd);
         }
         let body = answer.text().await.unwrap_or_default();
@@ -180,7 +180,7 @@ impl LiveBrokers<'_> {
         let answer = sent.and_then(reqwest::Response::error_for_status);
         let body = answer.map_err(|e| NoAnswer::of(&e))?.bytes().await;
         let body = body.map_err(|e| NoAnswer::of(&e))?;
-        let odd = |e| NoAnswer::Silent(format!("its answer on the quorum does not read: {e}"));
+        let odd = |e| NoAnswer::Silent(format!("cannot parse its quorum response: {e}"));
         serde_json::from_slice(&body).map_err(odd)
     }
 

@@ -121,7 +121,7 @@ fn scaling_restarts_no_worker_and_another_pipeline_does() {
 fn missing_topics_are_named() {
     let refuse = |topics| match validate(&app(|_| ()), &live(topics), "vltava:1", |_| Vec::new()) {
         Err(verdict) => verdict,
-        Ok(_) => panic!("not refused"),
+        Ok(_) => panic!("not rejected"),
     };
     let unknown = refuse(Topics::Missing { promised: vec![], unknown: vec!["lines".into()] });
     assert!(matches!(unknown, Verdict::Stalled(Reason::TopicNotFound, _)));

@@ -64,7 +64,7 @@ fn a_topic_that_an_object_takes_over_keeps_its_cleanup_policy() {
     let silent = || serde_json::json!({"partitions": 2});
     assert_eq!(say(silent(), false), "InvalidSpec");
     let Plan::Refused(verdict) = plan(&spec(silent()), Some(&live), false) else {
-        panic!("not refused")
+        panic!("not rejected")
     };
     assert!(verdict.message().contains("has cleanup.policy=compact: "), "{verdict:?}");
     for (policy, next) in [("compact", "nothing"), ("delete", "setting cleanup.policy")] {
@@ -168,7 +168,7 @@ fn progress_is_told_until_nothing_is_left() {
     assert_eq!(verdict.reason(), Reason::Reassigning);
     assert_eq!(
         verdict.message(),
-        "changing to 3 replicas: 5 partitions left, 2 of them on their way, 2.0 KiB to copy"
+        "changing to 3 replicas: 5 partitions left, 2 of them in progress, 2.0 KiB to copy"
     );
     assert_eq!(progress.unwrap().partitions_left, 5);
     assert_eq!(resizing(3, Ok(moves(0, 0, 0))), None);
@@ -193,9 +193,9 @@ fn a_partition_without_leader_is_not_ready() {
 fn a_topic_with_fewer_copies_than_new_ones_says_how_it_gets_as_many() {
     let said = |spec, copies| ready(&object(spec), &live(1, &[]), copies).message().to_owned();
     let silent = || serde_json::json!({"clusterRef": {"name": "demo"}});
-    assert_eq!(said(silent(), 1), "as the spec asks");
+    assert_eq!(said(silent(), 1), "matches the spec");
     let command = r#"kubectl -n shop patch topics.vltava.dev lines --type merge -p '{"spec":{"replicas":3}}'"#;
     assert!(said(silent(), 3).ends_with(command), "{}", said(silent(), 3));
     let one = serde_json::json!({"clusterRef": {"name": "demo"}, "replicas": 1});
-    assert_eq!(said(one, 3), "as the spec asks");
+    assert_eq!(said(one, 3), "matches the spec");
 }

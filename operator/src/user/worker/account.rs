@@ -107,7 +107,7 @@ fn refusal(user: &User, step: Step<'_>) -> Option<Verdict> {
         let text = format!("waiting for the earlier User {name} to be deleted");
         return Some(Verdict::working(Reason::Applying, text));
     }
-    let text = format!("the workers need a User {name} of their own: delete the one that exists");
+    let text = format!("the workers need a dedicated User {name}: delete the one that exists");
     (!step.owns(user)).then(|| Verdict::stalled(Reason::Conflict, text))
 }
 

@@ -138,7 +138,7 @@ async fn a_broker_whose_brokers_do_not_answer_stays() {
         let message = refused["status"]["message"].as_str().unwrap();
         assert!(message.contains("broker 0 of Cluster demo may not stop yet"), "{message}");
     }
-    assert_eq!(api.writes(), [""; 0], "a refusal marks nothing");
+    assert_eq!(api.writes(), [""; 0], "a rejection marks nothing");
     assert!(
         metrics.render().contains(r#"evictions_total{result="refused"} 1"#),
         "a dry run does not count"

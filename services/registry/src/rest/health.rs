@@ -31,8 +31,12 @@ pub(super) async fn metrics(app: extract::State<App>) -> Answer {
     for (name, help, value) in [
         ("subjects", "Subjects that are not deleted", subjects),
         ("schemas", "Ids that can be read", schemas),
-        ("leader", "Whether this instance writes", (leader == Leader::This).into()),
-        ("has_leader", "Whether it knows who does", (!matches!(leader, Leader::Unknown(_))).into()),
+        ("leader", "Whether this instance is the leader", (leader == Leader::This).into()),
+        (
+            "has_leader",
+            "Whether this instance knows the leader",
+            (!matches!(leader, Leader::Unknown(_))).into(),
+        ),
         ("topic_lost", "Whether the topic has lost records", log.check().is_err().into()),
     ] {
         registry.register(name, help, ConstGauge::new(value as i64));

@@ -163,9 +163,7 @@ impl GroupProtocol for Participant {
     }
 
     fn lost(&self, _reason: LostReason) {
-        self.set_leader(Leader::Unknown(
-            "this instance has lost its place in the group".to_owned(),
-        ));
+        self.set_leader(Leader::Unknown("this instance has lost its group membership".to_owned()));
     }
 
     fn assigned(&self, assigned: Assigned) {

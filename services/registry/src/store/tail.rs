@@ -52,7 +52,7 @@ impl Tail {
             }
             if is_lost {
                 // Going on would give out again the ids that the lost records had.
-                tracing::error!(%topic, "the topic was deleted or has lost records; no change is taken any more");
+                tracing::error!(%topic, "the topic was deleted or has lost records; rejecting all changes");
                 return;
             }
             self.apply(records).await;
@@ -69,7 +69,7 @@ impl Tail {
         let mut state = self.state.write().await;
         for ConsumerRecord { key, value, offset, topic, .. } in records {
             if let Err(reason) = state.apply(&Record { key: key.unwrap_or_default(), value }) {
-                tracing::warn!(%topic, offset, %reason, "passing over a record");
+                tracing::warn!(%topic, offset, %reason, "skipping a record");
             }
         }
     }

@@ -46,7 +46,7 @@ impl Writer {
         log.check_topic().await?;
         let term = election.term();
         let term =
-            term.ok_or_else(|| Refusal::NoLeader("this instance does not lead".to_owned()))?;
+            term.ok_or_else(|| Refusal::NoLeader("this instance is not the leader".to_owned()))?;
         // The topic is read after the producer has begun: from then on nobody else can add to it without shutting that out.
         let producer = match self.producer.take() {
             Some((producer, began)) if began == term && log.catch_up(HELD_UP).await.is_ok() => {

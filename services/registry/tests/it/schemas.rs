@@ -28,7 +28,7 @@ impl Api {
                 return answer["id"].as_u64().unwrap();
             }
         }
-        panic!("{request} fails again and again");
+        panic!("{request} keeps failing");
     }
 
     pub(crate) async fn assert_has(&self, id: u64, number: u32) {

@@ -42,8 +42,7 @@ async fn put_data(
     role: Role,
     out: &mut Vec<u8>,
 ) -> Result<(), Refusal> {
-    let unreadable =
-        |why: String| Code::Kafka.with(format!("{why}; set the position behind it to go on"));
+    let unreadable = |why: String| Code::Kafka.with(format!("{why}; seek past it to continue"));
     match (if role == Role::Key { &record.key } else { &record.value }, format) {
         (None, _) => out.extend(b"null"),
         (Some(bytes), Format::Binary | Format::String) => {

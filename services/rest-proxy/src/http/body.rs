@@ -20,7 +20,7 @@ const MAX_SMALL_BYTES: usize = 1 << 20;
 pub(crate) fn take_room(app: &App, bytes: usize) -> Result<OwnedSemaphorePermit, Refusal> {
     let permit = Arc::clone(&app.room).try_acquire_many_owned(bytes.try_into().unwrap_or(u32::MAX));
     permit.map_err(|_| {
-        Code::TooMany.with("requests.buffer.bytes is used up by other requests; try again")
+        Code::TooMany.with("requests.buffer.bytes is exhausted by other requests; try again")
     })
 }
 

@@ -26,7 +26,7 @@ impl<T: FromStr> Visitor<'_> for Scalar<T> {
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match type_name::<T>() {
             "bool" => "true or false",
-            "i16" | "i32" | "i64" => "a whole number of the usual size",
+            "i16" | "i32" | "i64" => "an integer within range",
             _ => "a string",
         })
     }

@@ -69,7 +69,8 @@ impl Schemas {
         let schema_type = wanted.format.and_then(Format::schema_type).unwrap_or(ANY_TYPE);
         let find = |client| async move { self.find(&client, topic, wanted).await };
         let (id, subject, found) = self.ask(schema_type, find).await?;
-        let unknown = || Code::InvalidSchema.with(format!("{} is no format", found.schema_type));
+        let unknown =
+            || Code::InvalidSchema.with(format!("{} is not a known format", found.schema_type));
         let format = Format::of_schema_type(&found.schema_type).ok_or_else(unknown)?;
         let registration = Arc::new(Registration { id, subject, version: found.version });
         let codec = self.compile(found).await?;

@@ -91,7 +91,7 @@ impl Registry {
             let parsed = Endpoint::parse(url).map_err(|why| SettingsError::new(URL, why))?;
             let endpoint = self.credentials.iter().cloned().fold(parsed, Endpoint::with_credentials);
             if self.has_logins && endpoint.has_credentials() {
-                let why = "the registry is asked with each caller's login; take the user and the password out";
+                let why = "registry requests use each caller's credentials; remove the user and the password";
                 return Err(SettingsError::new(URL, why));
             }
             Ok(endpoint)

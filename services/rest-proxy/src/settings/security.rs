@@ -103,7 +103,7 @@ fn without_login(properties: &Properties) -> Result<ClientSecurity, SettingsErro
         .iter()
         .any(|key| keys.text(key).is_some());
     if security.protocol().has_sasl() || (security.protocol().has_tls() && has_key) {
-        let why = "without logins, every caller would have the rights of the proxy's own login; write cluster";
+        let why = "without authentication, every caller would have the proxy's own permissions; write cluster";
         return Err(SettingsError::new(AUTHENTICATION, why));
     }
     Ok(security)

@@ -85,7 +85,7 @@ pub(super) async fn create(cluster: Cluster, Small(given): Small<Creation>) -> A
     let request =
         CreateTopicsRequest { topics: vec![topic], timeout_ms: TIMEOUT_MS, validate_only };
     let result = cluster.admin().request(None, &request).await?.topics.pop();
-    let result = result.ok_or_else(|| Code::Kafka.with("the broker's answer lacks the topic"))?;
+    let result = result.ok_or_else(|| Code::Kafka.with("the broker's response lacks the topic"))?;
     check(result.error_code, result.error_message.as_ref())?;
     let (partitions, replicas) = (result.num_partitions.max(0), result.replication_factor.max(0));
     let shown = shown(&cluster, &given.topic_name, partitions.into(), replicas.into());

@@ -39,7 +39,7 @@ pub(super) async fn batch(cluster: Cluster, body: Body) -> Answer {
         );
     }
     if ids.iter().collect::<HashSet<_>>().len() != entries.len() {
-        return Err(Code::InvalidBatch.with("each entry needs an id of its own"));
+        return Err(Code::InvalidBatch.with("each entry needs a unique id"));
     }
     let pending = send(&cluster, &body.bytes, entries.into_iter().map(Ok).collect()).await;
     Ok(respond(207, pending.batch_report(&cluster, &ids).await))

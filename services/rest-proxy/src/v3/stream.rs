@@ -112,9 +112,9 @@ impl Reader {
                 return Ok(Some((self.buffer.split_to(end).freeze(), ends)));
             }
             let chunk = app.stopping.run_until_cancelled(self.chunks.next()).await;
-            match chunk
-                .ok_or_else(|| Code::Stopping.with("the proxy stops; send further records again"))?
-            {
+            match chunk.ok_or_else(|| {
+                Code::Stopping.with("the proxy is stopping; resend the remaining records")
+            })? {
                 Some(chunk) => {
                     let chunk = chunk.map_err(|why| Code::BadRequest.with(why))?;
                     self.room.merge(take_room(app, chunk.len())?);

@@ -93,10 +93,10 @@ fn a_value_that_does_not_fit_names_its_field() {
         (avro(json!("int")), json!({}), "it is null or missing"),
         (avro(json!(["null", "int"])), json!({"f": 1.5}), "it is double"),
         (avro(json!("bytes")), json!({"f": "?"}), "the text for bytes is not Base64"),
-        (avro(decimal()), json!({"f": 0.125}), "it is no number with at most 2 digits"),
+        (avro(decimal()), json!({"f": 0.125}), "it is not a number with at most 2 digits"),
         (avro(twins()), json!({"f": {}}), "a union is a map with one entry"),
         (protobuf("int32 g = 1;"), json!({"f": 1}), "the schema has no such field"),
-        (protobuf("E f = 1;"), json!({"f": "C"}), "the string is none of the enum's names"),
+        (protobuf("E f = 1;"), json!({"f": "C"}), "the string is not one of the enum's names"),
         (oneof, json!({"f": "a", "g": "b"}), "\"g\" of the same oneof is set too"),
         (json_schema(), json!({"g": "a"}), "it is missing"),
     ] {

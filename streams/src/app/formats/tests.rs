@@ -38,7 +38,7 @@ fn mistakes_are_found_before_the_app_runs() {
         ("int", "value: void", "1", "the value is int here and void needs null"),
         ("short", "", "40000", "input[0].value: 40000 is out of the range of short"),
         ("list(int)", "", "[a]", "input[0].value: \"a\" is not an int"),
-        ("uuid", "", "abc", "input[0].value: the text is no uuid"),
+        ("uuid", "", "abc", "input[0].value: the text is not a uuid"),
         ("json", "valueSchema: x", "1", "to.valueSchema: only avro, protobuf and jsonSchema have"),
         ("long, key: list(bytes)", "", "1", "sources[0].key: keys that are lists are kept as JSON"),
         ("avro", "", "1", "sources[0].value: this format uses a schema registry"),

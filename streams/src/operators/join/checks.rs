@@ -46,7 +46,8 @@ impl Declared<'_> {
         if is_same && !meet {
             let (with, (left, right)) = (self.with, formats);
             let message = format!(
-                "the keys are written as {left} here and as {right} in `{with}`, so equal ones are in different partitions: give a stream its keys anew with {{selectKey: {{key: key}}}}"
+                "the keys are written as {left} here and as {right} in `{with}`, so equal ones \
+                 are in different partitions: rekey a stream with {{selectKey: {{key: key}}}}"
             );
             return step.refuse("with", message);
         }

@@ -57,7 +57,7 @@ pub(crate) fn event_time(record: &Record) -> Result<i64, ProcessError> {
     match record.timestamp_ms {
         timestamp_ms @ 0.. => Ok(timestamp_ms),
         other => Err(ProcessError::Record(format!(
-            "this step goes by event time, and the record has none: its timestamp is {other}"
+            "this step uses event time, and the record has none: its timestamp is {other}"
         ))),
     }
 }

@@ -89,7 +89,7 @@ pub(super) fn key(text: &str, store: &StoreDefinition) -> Result<Value, QueryErr
     key.ok_or_else(|| {
         let (name, format) = (&store.name, &store.key);
         QueryError::Invalid(format!(
-            "`{text}` is no key of the store `{name}`, whose keys are {format}: write {wanted}"
+            "`{text}` is not a valid key of the store `{name}`, whose keys are {format}: write {wanted}"
         ))
     })
 }

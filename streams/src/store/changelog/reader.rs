@@ -117,7 +117,7 @@ impl ChangelogReader {
                     self.unreadable += 1;
                     tracing::warn!(
                         offset,
-                        "a changelog record has a header that cannot be read; its value counts"
+                        "a changelog record has a header that cannot be read; its value is still applied"
                     );
                 }
                 self.release(out);

@@ -99,7 +99,7 @@ fn copy(
 /// Of one partition.
 fn create_topic(wire: &mut Wire, topic: &str) -> Result<()> {
     let code = wire.create_with(topic, 1, &[])?;
-    ensure!(code == 0, "the topic {topic} is refused: error {code}");
+    ensure!(code == 0, "the topic {topic} is rejected: error {code}");
     Ok(())
 }
 

@@ -123,7 +123,7 @@ impl Stage<'_> {
         if matches!(row.load, Load::Produce { .. }) {
             let mut wire = Wire::connect(&self.cluster.bootstrap)?;
             let code = wire.create_anywhere(&topic, PARTITIONS as i32, 1)?;
-            ensure!(code == 0, "the topic {topic} was refused: {code}");
+            ensure!(code == 0, "the topic {topic} was rejected: {code}");
         }
         let brokers = access.arguments(&self.folder.join("client.properties"))?;
         let cost = driver::run_on(row, (&topic, &brokers), self.cluster, self.tools)?;

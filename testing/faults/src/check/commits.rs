@@ -60,7 +60,7 @@ fn across_assignments(history: &History, verdict: &mut Verdict) {
             if let Some(committed) = committed.filter(|&committed| first < committed) {
                 verdict.breach(Rule::CommitsWentBack, || {
                     format!(
-                        "{} went on at {partition}@{first}, the group had committed {committed}",
+                        "{} resumed at {partition}@{first}, the group had committed {committed}",
                         consumer.name
                     )
                 });

@@ -81,7 +81,10 @@ async fn described(client: &Client, id: usize, users: &[User]) -> Result<Vec<Rig
         Rights { has_acl: acls.len() < before, iterations: credentials.remove(&user.name) }
     };
     let all = users.iter().map(rights).collect();
-    ensure!(acls.is_empty() && credentials.is_empty(), "nobody made {acls:?}, {credentials:?}");
+    ensure!(
+        acls.is_empty() && credentials.is_empty(),
+        "unexpected entries: {acls:?}, {credentials:?}"
+    );
     Ok(all)
 }
 

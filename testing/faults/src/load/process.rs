@@ -48,7 +48,7 @@ impl Process {
     /// Fails if it ended by itself.
     pub(super) fn check_alive(&mut self) -> Result<()> {
         if let Some(status) = self.child.try_wait()? {
-            bail!("{} ended by itself ({status}): {}", self.name, self.errors());
+            bail!("{} exited unexpectedly ({status}): {}", self.name, self.errors());
         }
         Ok(())
     }

@@ -51,9 +51,10 @@ pub(super) const ALL: &[Scenario] = &[
     Scenario::new(
         "kill-granting",
         granting,
-        "While a client creates and deletes ACLs and SCRAM credentials, the active controller is killed, then another broker, \
-         then all, then the controller again. Afterwards every broker describes exactly what was acknowledged, accepts each \
-         user's last password, and refuses the one that was replaced or removed.",
+        "While a client creates and deletes ACLs and SCRAM credentials, the active controller is \
+         killed, then another broker, then all, then the controller again. Afterwards every \
+         broker describes exactly what was acknowledged, accepts each user's last password, and \
+         rejects the one that was replaced or removed.",
     )
     .of_brokers(3)
     .with_logins(),

@@ -369,7 +369,8 @@ impl World {
             let name = (topic.name.to_string(), key.1);
             self.say(|| format!("{machine}'s folder of {name:?} is gone"));
             if !self.machines[machine].removed.contains(&name) {
-                let what = format!("{machine} misses a folder of {name:?} that nobody has removed");
+                let what =
+                    format!("{machine} is missing a directory of {name:?} that was never removed");
                 self.checker.note(Err(what));
             }
         }

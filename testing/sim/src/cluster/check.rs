@@ -72,7 +72,7 @@ impl Checker {
         if !replica.is_leader() {
             if mark > of.believable_end() {
                 return Err(format!(
-                    "{machine} believes in {mark} of {topic}-{index}, which nobody has committed"
+                    "{machine} has high watermark {mark} for {topic}-{index}, which was never committed"
                 ));
             }
             return Ok(());
@@ -432,7 +432,7 @@ impl World {
                 !image.claims(id, topic, *partition, topic_id.as_deref().filter(|_| !by_name))
             });
             if let Some(stray) = stray {
-                return Some(format!("{id} has a folder that nobody claims: {stray:?}"));
+                return Some(format!("{id} has a stray directory: {stray:?}"));
             }
             let left = |name: &&String| {
                 // One that does not say whose it is was never flushed, and is out of the way as well.

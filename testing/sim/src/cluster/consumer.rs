@@ -139,7 +139,7 @@ impl World {
         if records.start > lane.position {
             if !self.plan.deletes() {
                 return Err(format!(
-                    "a consumer of {} at {} is told that the log starts at {}, and nobody has deleted",
+                    "a consumer of {} at {} is told that the log starts at {}, but no records were deleted",
                     key.1, lane.position, records.start
                 ));
             }

@@ -460,7 +460,7 @@ impl World {
     pub(super) fn take_replies(&mut self, machine: usize, epoch: i32) -> Result<(), String> {
         let replies = std::mem::take(&mut *self.replies.lock());
         for (at, from, id, reply) in replies {
-            debug_assert_eq!(at, machine, "every node's answers are taken at once");
+            debug_assert_eq!(at, machine, "every node's responses are taken immediately");
             if from == usize::MAX {
                 continue; // the machine's own duties
             }

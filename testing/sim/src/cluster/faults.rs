@@ -524,7 +524,7 @@ impl World {
             }
             _ => changed + self.random.u64(20..700),
         };
-        self.say(|| format!("nobody fetches from {leader} for {dies} ms; then it dies"));
+        self.say(|| format!("no follower fetches from {leader} for {dies} ms; then it dies"));
         self.alone = Some(Alone { leader, until: self.now() + dies });
         self.at(dies, Event::Ambushed(leader));
         self.at(dies + SESSION_MS + 500, Event::AnyLeader);

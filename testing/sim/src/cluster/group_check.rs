@@ -92,7 +92,8 @@ impl GroupChecker {
         }
         let (group, (topic_id, partition), offset) = offset;
         Err(format!(
-            "group {group} is told {offset} of partition {partition} of {topic_id}, which nobody has committed for that topic"
+            "group {group} is told {offset} of partition {partition} of {topic_id}, which was \
+             never committed for that topic"
         ))
     }
 

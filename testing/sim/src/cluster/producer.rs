@@ -221,7 +221,7 @@ impl World {
                     || self.checker.has_lost(&key) =>
             {
                 producer.begin_anew();
-                self.say(|| format!("client {client} goes on as another producer"));
+                self.say(|| format!("client {client} continues as another producer"));
                 Ok(())
             }
             Err(error) => {

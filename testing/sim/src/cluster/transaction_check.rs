@@ -86,7 +86,7 @@ impl TransactionChecker {
             return Err(format!("there is no transaction {number}, and {by} shows its end"));
         };
         if committed && !known.may_commit {
-            return Err(format!("{by} shows transaction {number}, which nobody has committed"));
+            return Err(format!("{by} shows transaction {number}, which was never committed"));
         }
         let before = *known.outcome.get_or_insert(committed);
         if before == committed {

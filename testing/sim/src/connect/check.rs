@@ -97,7 +97,7 @@ impl World {
 
     /// Every job runs once and commits, nothing else runs, the workers are balanced, and all know the one leader.
     fn check_in_order(&self) -> Checked {
-        let leader = self.leaders().next().ok_or("nobody leads")?;
+        let leader = self.leaders().next().ok_or("there is no leader")?;
         let mut missing = self.configs.work(self.configs.end());
         let (mut connectors, mut tasks) = (Vec::new(), Vec::new());
         for (index, machine) in self.machines.iter().enumerate() {

@@ -165,13 +165,13 @@ impl World {
         self.run_until(self.now + away_ms)?;
         let mut processes = self.machines.iter().filter_map(|machine| machine.process.as_ref());
         if !processes.any(|process| process.member.is_suspended()) {
-            return Err("the jobs are not suspended while the coordinator is away".to_owned());
+            return Err("the jobs are not suspended while the coordinator is offline".to_owned());
         }
 
         self.run_until_in_order()?;
         match self.report.starts - starts {
             0 => Ok(()),
-            again => Err(format!("{again} suspended jobs were started anew")),
+            again => Err(format!("{again} suspended jobs were restarted")),
         }
     }
 

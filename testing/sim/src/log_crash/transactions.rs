@@ -58,7 +58,7 @@ impl Run {
         let marker =
             TransactionMarker { coordinator_epoch: self.epoch(), is_commit: self.random.bool() };
         let checked = self.log.producers().check_marker(producer, epoch, &marker, version);
-        checked.map_err(|error| format!("a marker is refused: {error}"))?;
+        checked.map_err(|error| format!("a marker is rejected: {error}"))?;
         let batch = self.marker(producer, epoch, marker).map_err(|error| error.to_string())?;
         self.append_batch(batch)?;
         self.report.markers += 1;

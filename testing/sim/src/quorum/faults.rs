@@ -132,7 +132,7 @@ impl Fault {
         if !others.all(|knows_another| knows_another) {
             return Ok(());
         }
-        world.say(|| format!("{gone} is gone for good"));
+        world.say(|| format!("{gone} is permanently lost"));
         world.machines[gone].node = None;
         world.gone = Some(gone);
         world.lose_requests_of(gone);
@@ -162,7 +162,7 @@ impl Fault {
             voters.filter(|voter| itself || voter.id != victim as i32).collect();
         world.random.shuffle(&mut others);
         others.truncate(world.random.usize(1..=world.plan.voters - 1));
-        world.say(|| format!("at once {victim} is to remove {others:?}"));
+        world.say(|| format!("{victim} is to remove {others:?} immediately"));
         let changes =
             others.into_iter().map(|voter| world.answers.change(VoterChange::Remove(voter)));
         let changes = changes.collect();

@@ -48,7 +48,9 @@ impl History {
             };
             return Err(format!("the image at {offset} {what} was acknowledged at {at}"));
         }
-        found.map_or(Ok(()), |_| Err(format!("the image at {offset} has {row}, which nobody put")))
+        found.map_or(Ok(()), |_| {
+            Err(format!("the image at {offset} has {row}, which was never written"))
+        })
     }
 }
 

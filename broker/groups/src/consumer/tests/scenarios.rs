@@ -169,7 +169,7 @@ fn static_members_keep_their_partitions_over_a_restart() {
     assert_eq!(assigned(&world.ask(beat("a", 4))), None, "its partitions wait for it");
     let back = world.ask(with("i", join("d", &["t"])));
     assert_eq!((back.member_epoch, assigned(&back)), (epoch, Some(reads)));
-    assert_eq!(world.group().unwrap().epoch, epoch, "nobody else notices");
+    assert_eq!(world.group().unwrap().epoch, epoch, "other members are unaffected");
     assert_eq!(world.error(with("i", beat("c", epoch))), ErrorCode::FENCED_INSTANCE_ID);
     let partition = world.reads("d").into_values().flatten().next().unwrap();
     assert_eq!(world.commit(("d", epoch), partition, 9), ErrorCode::NONE);
@@ -214,7 +214,7 @@ fn what_cannot_be_written_has_not_happened() {
     assert_eq!(world.group(), before.as_ref());
     world.pass(1_100);
     world.commit_log();
-    assert_eq!(world.state(), ConsumerState::Empty, "its session goes on");
+    assert_eq!(world.state(), ConsumerState::Empty, "its session continues");
 }
 
 #[test]
@@ -234,7 +234,7 @@ fn groups_follow_their_topics() {
     let mut world = World::new(&[("t", 1)]);
     world.ask(join("a", &["t", "later"]));
     world.put_topic("other", 3);
-    assert_eq!(world.ask(beat("a", 1)).member_epoch, 1, "nobody reads that");
+    assert_eq!(world.ask(beat("a", 1)).member_epoch, 1, "no member subscribes to that topic");
     world.put_topic("t", 3);
     assert_eq!(assigned(&world.ask(beat("a", 1))), Some(world.parts("t", &[0, 1, 2])));
     world.put_topic("later", 1);

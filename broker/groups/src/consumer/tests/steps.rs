@@ -142,7 +142,7 @@ const CASES: &[Case<'_>] = &[
         to: Some((2, Unrevoked, &[], &[(1, 2)])),
     },
     Case {
-        what: "who has given back before it was asked goes on at once",
+        what: "a member that revoked early advances immediately",
         from: (2, Stable, &[(0, 1), (1, 2)], &[]),
         target: (3, &[1]),
         says: Some(&[1]),

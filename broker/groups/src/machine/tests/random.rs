@@ -169,7 +169,7 @@ impl Run {
         }
         let waiting = group.members().any(|m| m.joining.is_some() || m.syncing.is_some());
         if waiting {
-            assert!(group.next_deadline().is_some(), "a request waits for ever: {group:?}");
+            assert!(group.next_deadline().is_some(), "a request waits indefinitely: {group:?}");
         }
         match group.state() {
             State::Empty => assert!(group.members.is_empty() && group.rebalance.is_none()),
@@ -184,7 +184,7 @@ impl Run {
                 assert!(group.members().all(|m| m.syncing.is_none()));
                 assert!(group.rebalance.is_some());
             }
-            State::Dead => panic!("nobody deleted it"),
+            State::Dead => panic!("the group was never deleted"),
         }
         let assigned: Vec<&Member> = group.members().filter(|m| !m.assignment.is_empty()).collect();
         let generations: HashSet<&[u8]> = assigned

@@ -382,7 +382,7 @@ fn a_group_that_was_written_down_goes_on_where_it_was() {
     let sync = world.sync(&ids[1], 1, &[]);
     assert_eq!(world.synced[&sync].assignment, format!("part of {}", ids[1]));
     world.pass(2000);
-    assert_eq!(world.group.state(), State::Empty, "nobody was heard of for a session");
+    assert_eq!(world.group.state(), State::Empty, "all sessions have expired");
 }
 
 #[test]

@@ -211,7 +211,7 @@ fn a_disk_without_room_gets_nothing_and_the_plan_names_it() {
     survey.disks.remove(&3);
     let plan = spread(&image, &survey, 1_000);
     assert_eq!(plan.moves, []);
-    assert!(plan.blocked[0].why.contains("did not say"), "{:?}", plan.blocked);
+    assert!(plan.blocked[0].why.contains("did not report"), "{:?}", plan.blocked);
 }
 
 #[test]

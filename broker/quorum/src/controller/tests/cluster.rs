@@ -169,7 +169,7 @@ fn a_registration_that_was_never_let_in_costs_nothing() {
     };
     register(&mut world);
     register(&mut world);
-    assert_eq!(world.roles("t").2, eligible, "it was never let in in between");
+    assert_eq!(world.roles("t").2, eligible, "it was never unfenced in between");
     world.heartbeat(1, false);
     assert_eq!(world.roles("t").0, 1);
     register(&mut world);
@@ -223,7 +223,7 @@ fn a_follower_that_joins_a_leader_that_stops_takes_over() {
     let mut world = world_with(2, &[0, 1], 1);
     world.set_isr("t", &[0]).unwrap();
     world.heartbeat(0, true);
-    assert_eq!(world.roles("t"), (0, vec![0], vec![]), "nobody else can");
+    assert_eq!(world.roles("t"), (0, vec![0], vec![]), "no other replica can lead");
     world.set_isr("t", &[0, 1]).unwrap();
     assert_eq!(world.roles("t"), (1, vec![1], vec![]));
 }

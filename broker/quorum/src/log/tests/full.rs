@@ -23,7 +23,7 @@ fn a_log_that_cannot_be_compacted_goes_on() {
         assert_eq!(compacted, log.snapshot().offset == 24, "{room} bytes of room");
         snapshots += u32::from(compacted);
         logs += u32::from(log.start_offset() > 0);
-        assert!(!log.compact_committed(&image, None, 1000).unwrap(), "tried again at once");
+        assert!(!log.compact_committed(&image, None, 1000).unwrap(), "retried immediately");
 
         disk.set_capacity_bytes(usize::MAX);
         log.append(&[&topic(8)]).unwrap();

@@ -25,7 +25,7 @@ fn a_log_that_cannot_be_compacted_does_not_end_the_node() {
     assert_eq!(node.log().snapshot().offset, 0, "there was room");
     while node.log().len_bytes() > 2000 {
         allocate_with(&mut node, 100_000);
-        assert!(node.log().len_bytes() < 10_000, "not compacted although there is room");
+        assert!(node.log().len_bytes() < 10_000, "not compacted although there is free space");
     }
     let compacted = node.log().snapshot();
     while node.log().snapshot() == compacted {

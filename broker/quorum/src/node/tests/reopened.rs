@@ -124,10 +124,10 @@ fn a_replica_without_its_log_or_its_vote_is_not_opened() {
     };
     let without_log = begun();
     without_log.remove(Path::new("/data/m/00000000000000000000.log")).unwrap();
-    assert!(refused(&without_log).contains("log is gone"));
+    assert!(refused(&without_log).contains("log is missing"));
     let without_vote = begun();
     without_vote.remove(&Path::new("/data/m").join(STATE_FILE_NAME)).unwrap();
-    assert!(refused(&without_vote).contains("quorum-state is gone"));
+    assert!(refused(&without_vote).contains("quorum-state is missing"));
     // A restart notes what was committed: an older log in place of the newer one is noticed.
     let with_older_log = begun();
     let mut node = open(&with_older_log, config(0, &[0]));

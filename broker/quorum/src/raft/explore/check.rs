@@ -75,7 +75,7 @@ impl World {
             };
             let last = own.iter().zip(others).rposition(|pair| meets(&pair)).map_or(0, |at| at + 1);
             if !own.iter().zip(others).take(last).all(|(a, b)| is_same(a, b)) {
-                return Err(format!("the logs of {node} and {other} meet after they have parted"));
+                return Err(format!("the logs of {node} and {other} match again after diverging"));
             }
         }
         Ok(())

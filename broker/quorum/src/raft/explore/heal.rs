@@ -36,7 +36,7 @@ impl World {
             (raft.me().id, raft.epoch(), raft.leader(), raft.log().end())
         });
         let roles: Vec<_> = roles.collect();
-        Err(format!("nobody gets on, though all is well (id, epoch, leader, end): {roles:?}"))
+        Err(format!("no progress after all faults were healed (id, epoch, leader, end): {roles:?}"))
     }
 
     /// Whether a node follows a leader that answers, or is the newest one.

@@ -106,7 +106,7 @@ impl Replica {
         self.remember_vote()?;
         self.kept = self.kept.max(self.raft.high_watermark());
         if self.raft.log().end() < self.kept {
-            return Err(format!("{} cut off what is committed", self.raft.me().id));
+            return Err(format!("{} truncated committed entries", self.raft.me().id));
         }
         Ok(outcome)
     }
@@ -149,7 +149,7 @@ impl Replica {
             }
             Effect::Diverged { end_offset, committed } => {
                 return Err(format!(
-                    "{} has {committed} committed and is to cut at {end_offset}",
+                    "{} has committed {committed} but must truncate at {end_offset}",
                     self.raft.me().id
                 ));
             }

@@ -49,7 +49,7 @@ fn votes_of_another_time_do_not_count() {
     let mut one = One::new(&[0, 1, 2]);
     one.wait(ELECTION_MS);
     one.reply(1, None, yes(false));
-    assert_eq!(one.raft.epoch(), 0, "a vote that nobody asked for");
+    assert_eq!(one.raft.epoch(), 0, "an unsolicited vote");
     one.reply(1, None, yes(true));
     one.reply(2, None, yes(true));
     assert_eq!(one.raft.leader(), None, "pre-votes are no votes");
@@ -100,7 +100,7 @@ fn a_removed_voter_asks_its_contacts_when_its_voters_are_gone() {
     one.wait(ELECTION_MS);
     assert_eq!(one.campaigned(), [(1, true), (5, true)]);
     one.reply(5, None, yes(true));
-    assert_eq!(one.raft.epoch(), 0, "who is no voter elects nobody");
+    assert_eq!(one.raft.epoch(), 0, "votes of non-voters do not count");
     one.reply(5, Some(6), no(true));
     assert_eq!(one.raft.leader(), Some(6));
 }

@@ -55,7 +55,7 @@ fn the_same_node_on_another_disk_is_another_candidate() {
 #[test]
 fn a_pre_vote_changes_nothing_and_needs_a_voter_without_a_leader() {
     let mut one = of_epoch_5(Some(2));
-    assert_eq!(one.ask(1, 5, pre_vote(3, 2)), Some(yes(true)), "whoever had the vote");
+    assert_eq!(one.ask(1, 5, pre_vote(3, 2)), Some(yes(true)), "regardless of the earlier vote");
     assert_eq!(one.raft.hard_state(), HardState { epoch: 5, voted_for: Some(voter(2)) });
 
     let mut follower = One::following(&ALL, 2, 5);
@@ -93,7 +93,7 @@ fn who_has_led_or_asked_for_votes_keeps_its_own() {
 
     let state = HardState { epoch: 3, voted_for: Some(voter(0)) };
     let mut restarted = One::opened(&ALL, state, &[]);
-    assert_eq!(restarted.raft.leader(), None, "it does not lead again by itself");
+    assert_eq!(restarted.raft.leader(), None, "it does not resume leadership after a restart");
     assert_eq!(restarted.ask(1, 3, vote(9, 9)), Some(no(false)));
 }
 

@@ -43,7 +43,7 @@ async fn an_incomplete_list_is_refused() {
     world.lead(1, 0, OTHER);
     assert_eq!(list(), Ok(Vec::new()), "the other leader lists it");
     world.lead(1, 0, -1);
-    assert_eq!(list(), Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS), "nobody leads it");
+    assert_eq!(list(), Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS), "the partition has no leader");
 }
 
 #[tokio::test]

@@ -63,7 +63,7 @@ pub(super) fn raise(
     }
     match write(disk, dir, next) {
         Err(error) if error.is_transient() => {
-            tracing::warn!("how far the log is compacted is not noted: {error}");
+            tracing::warn!("cannot save the compaction progress: {error}");
         }
         written => written?,
     }

@@ -46,7 +46,7 @@ fn the_next_transaction_waits_until_all_partitions_know_the_end_of_this_one() {
         assert_eq!(partition.answer(), wait);
         partition.mark(&markers, ErrorCode::NONE);
         partition.add(3, next, 0);
-        assert_eq!(partition.answer(), wait, "the record that says so may be lost");
+        assert_eq!(partition.answer(), wait, "the record of that state may be lost");
         partition.commit();
         partition.add(3, next, 0);
         partition.commit();

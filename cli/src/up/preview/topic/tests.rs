@@ -86,7 +86,7 @@ fn configs_that_a_broker_refuses_are_refused_with_their_line() {
             Outcome::Refused(why) => {
                 assert!(why.starts_with("t.yaml:7: ") && why.contains(word), "{why}");
             }
-            other => panic!("{config} is not refused: {other:?}"),
+            other => panic!("{config} is not rejected: {other:?}"),
         }
         // The cluster may know more than this program: what it has already is left alone.
         let (key, value) = config.split_once(": ").unwrap();
@@ -107,7 +107,7 @@ fn what_would_be_refused_is_told_with_its_line() {
                 assert!(why.starts_with(&format!("t.yaml:{line}: ")), "{why}");
                 assert!(why.contains(word), "{why}");
             }
-            other => panic!("not refused: {other:?}"),
+            other => panic!("not rejected: {other:?}"),
         }
     }
     // Nothing is given up by the same setting for a topic that has no more replicas, or is new.

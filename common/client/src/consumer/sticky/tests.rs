@@ -66,7 +66,11 @@ impl World {
         let wanted =
             |topic: &Str| self.members.iter().any(|m| m.subscription.topics.contains(topic));
         let all: i32 = self.counts.iter().filter(|(topic, _)| wanted(topic)).map(|(_, n)| n).sum();
-        assert_eq!(self.loads().iter().sum::<usize>(), all as usize, "somebody has each");
+        assert_eq!(
+            self.loads().iter().sum::<usize>(),
+            all as usize,
+            "every partition has an owner"
+        );
         let before = self.owned();
         assert_eq!((self.assign(), self.owned()), (0, before), "nothing is left to be done");
         (moved, generations)

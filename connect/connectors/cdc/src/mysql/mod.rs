@@ -41,10 +41,22 @@ const UNSIGNED: &str = "bigint.unsigned.handling.mode";
 pub(crate) fn keys() -> Vec<ConfigKey> {
     vec![
         ConfigKey::required(SERVER_ID, ConfigType::Long)
-            .doc(Importance::High, "The connector's number as a replica. No other replica or connector of the server may have it.")
+            .doc(
+                Importance::High,
+                "The connector's server id as a replica. It must be unique among the server's \
+             replicas and connectors.",
+            )
             .check(Validator::Range { min: Some(1), max: Some(u32::MAX.into()) }),
-        text(TLS, "preferred", "`disabled`, `preferred`, `required`, `verify_ca` or `verify_identity`, or MariaDB's words for them. Differs: `verify_ca` checks the host's name too."),
-        text(UNSIGNED, "long", "`long`, with which values from 2^63 on are negative, or `precise`."),
+        text(
+            TLS,
+            "preferred",
+            "`disabled`, `preferred`, `required`, `verify_ca` or `verify_identity`, or MariaDB's words for them. Differs: `verify_ca` checks the host's name too.",
+        ),
+        text(
+            UNSIGNED,
+            "long",
+            "`long`, with which values from 2^63 on are negative, or `precise`.",
+        ),
     ]
 }
 

@@ -61,7 +61,7 @@ fn place(session: &Session, found: Option<[String; 2]>) -> Result<Place, Failure
             pos: pos.parse().ok()?,
         })
     });
-    place.ok_or_else(|| Failure::malformed("a place in its log"))
+    place.ok_or_else(|| Failure::malformed("a log position"))
 }
 
 /// The last file, its end, `binlog_do_db` and `binlog_ignore_db`.

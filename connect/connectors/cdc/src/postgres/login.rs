@@ -76,7 +76,7 @@ async fn open(server: &Server) -> io::Result<Box<dyn Socket>> {
         }
         b'N' if server.tls.mode == TlsMode::Prefer => Ok(Box::new(socket)),
         b'N' => Err(io::Error::other("the server has no TLS")),
-        _ => Err(io::Error::other("the server does not answer as PostgreSQL does")),
+        _ => Err(io::Error::other("the server's response is not in the PostgreSQL protocol")),
     }
 }
 
@@ -120,7 +120,7 @@ async fn authenticate(connection: &mut Connection, server: &Server) -> Result<()
             }
             _ => {
                 return Err(Failure::Fatal(
-                    "the server asks for a login other than by password".to_owned(),
+                    "the server requires an authentication method other than a password".to_owned(),
                 ));
             }
         }

@@ -37,12 +37,14 @@ pub(crate) fn keys() -> Vec<ConfigKey> {
         text(
             PUBLICATION,
             "dbz_publication",
-            "The publication, which says which tables' changes the server sends.",
+            "The publication that selects the tables whose changes the server sends.",
         ),
         text(
             AUTOCREATE,
             "all_tables",
-            "What a missing publication is created for: `all_tables`; the captured tables (`filtered`, which also adds them to one that exists); `no_tables`; or `disabled`.",
+            "The scope of an automatically created publication: `all_tables`; the captured \
+             tables (`filtered`, which also adds them to an existing one); `no_tables`; or \
+             `disabled`.",
         ),
         flag(
             VIA_ROOT,
@@ -59,7 +61,8 @@ pub(crate) fn keys() -> Vec<ConfigKey> {
         text(
             PLACEHOLDER,
             "__debezium_unavailable_value",
-            "What stands for a large value that an update has not changed, and the server does not send. It may be `hex:` and digits.",
+            "The placeholder for an unchanged large (TOAST) value that the server does not send. \
+             It may be `hex:` followed by digits.",
         ),
     ]
 }

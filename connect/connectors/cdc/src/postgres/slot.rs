@@ -28,7 +28,7 @@ pub(super) fn write_lsn(lsn: u64) -> String {
 fn read_lsn(text: &str) -> Result<u64, Failure> {
     let half = |text| u32::from_str_radix(text, 16).ok().map(u64::from);
     let lsn = text.split_once('/').and_then(|(high, low)| Some(half(high)? << 32 | half(low)?));
-    lsn.ok_or_else(|| Failure::malformed("a place in its log"))
+    lsn.ok_or_else(|| Failure::malformed("a log position"))
 }
 
 pub(super) async fn end_of_log(session: &mut Connection) -> Result<u64, Failure> {

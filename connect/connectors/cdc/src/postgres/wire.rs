@@ -158,7 +158,7 @@ fn failure(mut fields: Cursor) -> Failure {
     match &*code {
         // The slot has changes from before the publication was made.
         "42704" if message.contains("publication") => Failure::Fatal(format!(
-            "{message} at the slot's place in the log; drop the slot, and reset the connector's offsets"
+            "{message} at the slot's log position; drop the slot, and reset the connector's offsets"
         )),
         _ => Failure::Passing(message),
     }

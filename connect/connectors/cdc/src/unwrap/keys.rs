@@ -24,23 +24,19 @@ pub(super) fn def() -> ConfigDef {
         optional(
             OLD_MODE,
             ConfigType::String,
-            "The older way to say what a delete becomes: `drop`, `none` or `rewrite`.",
+            "Legacy setting for handling deletes: `drop`, `none` or `rewrite`.",
         ),
-        optional(
-            DROP_TOMBSTONES,
-            ConfigType::Boolean,
-            "The older way to say whether tombstones are dropped.",
-        ),
+        optional(DROP_TOMBSTONES, ConfigType::Boolean, "Legacy setting for dropping tombstones."),
         optional(
             FIELDS,
             ConfigType::List,
             "Fields of the envelope that are added to the row, such as `op,table,source.ts_ms,lsn:position`.",
         ),
-        text("add.fields.prefix", "__", "What the names of added fields begin with."),
+        text("add.fields.prefix", "__", "The prefix of added field names."),
         optional(HEADERS, ConfigType::List, "Fields of the envelope that become headers."),
-        text("add.headers.prefix", "__", "What the names of added headers begin with."),
+        text("add.headers.prefix", "__", "The prefix of added header names."),
         optional(ROUTE, ConfigType::String, "A field of the row that names the record's topic."),
-        flag(REPLACE_NULL, true, "Whether a field's default stands in the place of null."),
+        flag(REPLACE_NULL, true, "Whether null is replaced with the field's default."),
         optional(DROP_FIELDS, ConfigType::String, "Missing: drop fields with ReplaceField."),
     ];
     keys.into_iter().fold(ConfigDef::new(), ConfigDef::define)

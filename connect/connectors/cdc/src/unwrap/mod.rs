@@ -92,7 +92,8 @@ impl Transformation for Unwrap {
                 Some(Value::String(topic)) if !topic.is_empty() => topic.clone(),
                 _ => {
                     return Err(DataError::new(format!(
-                        "the field {field} of route.by.field is missing, null, empty or no string; in PostgreSQL a delete has it only with REPLICA IDENTITY FULL"
+                        "the field {field} of route.by.field is missing, null, empty or not a \
+                         string; in PostgreSQL a delete has it only with REPLICA IDENTITY FULL"
                     )));
                 }
             };

@@ -63,7 +63,7 @@ impl Answer {
         match self.status {
             200 => match self.items() {
                 Some(items) if items.len() == records => Outcome::Items(items),
-                _ => Outcome::Failed("the answer is not that to a bulk request".to_owned()),
+                _ => Outcome::Failed("the response is not a bulk response".to_owned()),
             },
             413 => Outcome::TooLarge(self.to_string()),
             429 => Outcome::Overloaded(self.to_string()),
@@ -105,7 +105,7 @@ pub(super) fn describe(
     status: u16,
     cause: Option<&Cause>,
 ) -> fmt::Result {
-    write!(f, "the server answers {status}")?;
+    write!(f, "the server returned {status}")?;
     match (status, cause) {
         // Its reason may quote what was sent to log in.
         (401, _) => f.write_str(": it does not accept the user, the password or the API key"),

@@ -109,8 +109,8 @@ impl Bulk {
     }
 
     fn answered(&mut self, ended: Result<(usize, Outcome), JoinError>) -> Result<(), ConnectError> {
-        let (lane, outcome) =
-            ended.map_err(|error| ConnectError::fatal(format!("a request broke off: {error}")))?;
+        let (lane, outcome) = ended
+            .map_err(|error| ConnectError::fatal(format!("a request was aborted: {error}")))?;
         self.lanes[lane].answered(outcome, Instant::now(), &mut self.unwritten);
         Ok(())
     }

@@ -31,7 +31,7 @@ pub(super) async fn exchange(
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(failed)? {
         if body.len() + chunk.len() > most {
-            return Err(format!("the answer of {} is longer than {most} bytes", server()));
+            return Err(format!("the response from {} is longer than {most} bytes", server()));
         }
         body.extend_from_slice(&chunk);
     }

@@ -23,14 +23,15 @@ pub(super) fn keys() -> Vec<ConfigKey> {
         text(
             ID_STRATEGY,
             "topic.partition.offset",
-            "The id where keys are ignored: `topic.partition.offset`, `record.key`, or `none` for one that the server makes.",
+            "The document id when keys are ignored: `topic.partition.offset`, `record.key`, or \
+             `none` for a server-generated id.",
         ),
         flag(STREAMS, false, "Whether records go to data streams."),
         optional(STREAM_PREFIX, ConfigType::String, "A data stream's name is then `prefix-topic`."),
         text(
             TIMESTAMP_FIELD,
             "@timestamp",
-            "A data stream's field of time. A record without `@timestamp` gets its own timestamp as that.",
+            "The timestamp field of a data stream. A record without `@timestamp` uses its Kafka timestamp.",
         ),
         optional(
             TEMPLATE,
@@ -40,9 +41,13 @@ pub(super) fn keys() -> Vec<ConfigKey> {
         text(
             RESOURCE_TYPE,
             "none",
-            "`index`, `index_alias` or `data_stream`: records go to such that exist already.",
+            "`index`, `index_alias` or `data_stream`: write to existing resources of this type.",
         ),
-        optional(RESOURCES, ConfigType::List, "Their names, each as `topic:name`."),
+        optional(
+            RESOURCES,
+            ConfigType::List,
+            "The names of the existing resources, each as `topic:name`.",
+        ),
         missing("routing.type", ConfigType::String, "documents are routed by their ids."),
         missing(
             "connection.trust.all.certificates",

@@ -19,12 +19,12 @@ pub(super) fn connection() -> Vec<ConfigKey> {
             "An API key in place of a user: encoded, or as `id:key`.",
         ),
         flag(COMPRESSION, false, "Whether bulk requests are compressed with gzip."),
-        number(CONNECT_TIMEOUT, 5000, (0, MAX_INT), "The longest wait for a connection."),
+        number(CONNECT_TIMEOUT, 5000, (0, MAX_INT), "The connection timeout."),
         number(
             READ_TIMEOUT,
             30_000,
             (0, MAX_INT),
-            "The longest wait for an answer. Differs: it doubles with each of the first three retries.",
+            "The response timeout. Differs: it doubles with each of the first three retries.",
         ),
         number(IDLE_TIME, 60_000, (-1, MAX_INT), "How long an unused connection is kept."),
     ]
@@ -37,7 +37,7 @@ pub(super) fn documents(on_null: &str) -> Vec<ConfigKey> {
             false,
             "Whether a document's id is `topic+partition+offset` in place of the record's key.",
         ),
-        optional(IGNORE_KEY_TOPICS, ConfigType::List, "Topics for which that holds in any case."),
+        optional(IGNORE_KEY_TOPICS, ConfigType::List, "Topics whose keys are always ignored."),
         flag(
             IGNORE_SCHEMA,
             false,
@@ -46,7 +46,7 @@ pub(super) fn documents(on_null: &str) -> Vec<ConfigKey> {
         optional(
             IGNORE_SCHEMA_TOPICS,
             ConfigType::List,
-            "Topics for which that holds in any case.",
+            "Topics whose schemas are always ignored.",
         ),
         flag(
             COMPACT_MAPS,
@@ -57,17 +57,20 @@ pub(super) fn documents(on_null: &str) -> Vec<ConfigKey> {
         flag(
             DROP_INVALID,
             false,
-            "Whether the task goes on after a record without a usable key, version or index name.",
+            "Whether the task continues after a record without a usable key, version or index name.",
         ),
         text(
             ON_MALFORMED,
             "warn",
-            "For a document that the server refuses: `ignore`, `warn`, or `fail` (also called `report`), which leaves it to `errors.tolerance`. Differs: the default.",
+            "For a document that the server rejects: `ignore`, `warn`, or `fail` (also called \
+             `report`), which defers to `errors.tolerance`. Differs: the default.",
         ),
         optional(
             ON_CONFLICT,
             ConfigType::String,
-            "The same for a record that conflicts with another document; `ignore` makes no dead letter. Differs: the default is `fail` where a key's or a topic's offsets have begun anew, and otherwise `warn`.",
+            "The same for a record that conflicts with another document; `ignore` writes no dead \
+             letter. Differs: the default is `fail` if a key's or a topic's offsets have \
+             restarted, and otherwise `warn`.",
         ),
         flag(
             VERSIONS,
@@ -85,15 +88,20 @@ pub(super) fn documents(on_null: &str) -> Vec<ConfigKey> {
 
 pub(super) fn requests() -> Vec<ConfigKey> {
     vec![
-        number(BATCH_SIZE, 2000, (1, 1_000_000), "Most records in a bulk request."),
+        number(
+            BATCH_SIZE,
+            2000,
+            (1, 1_000_000),
+            "The maximum number of records in a bulk request.",
+        ),
         number(
             BULK_BYTES,
             5 << 20,
             (-1, MAX_INT),
-            "Most bytes in a bulk request of several records. Below 1: 100 MiB.",
+            "The maximum size in bytes of a bulk request with several records. Below 1: 100 MiB.",
         ),
-        number(IN_FLIGHT, 5, (1, 1000), "Most requests that a task has in flight."),
-        number(BUFFERED, 20_000, (1, MAX_INT), "Most records that a task holds."),
+        number(IN_FLIGHT, 5, (1, 1000), "The maximum number of in-flight requests per task."),
+        number(BUFFERED, 20_000, (1, MAX_INT), "The maximum number of buffered records per task."),
         number(
             LINGER,
             1,
@@ -104,13 +112,14 @@ pub(super) fn requests() -> Vec<ConfigKey> {
             FLUSH_TIMEOUT,
             10_000,
             (0, MAX_INT),
-            "How long a commit waits for answers. Differs: what is not written by then is committed later, and the task goes on.",
+            "How long a commit waits for responses. Differs: records not written by then are \
+             committed later, and the task continues.",
         ),
         number(
             "max.retries",
             5,
             (0, MAX_INT),
-            "Differs: it has no effect. What may pass is tried again without end.",
+            "Differs: it has no effect. Transient errors are retried indefinitely.",
         ),
         number(
             BACKOFF,

@@ -24,7 +24,8 @@ pub(super) fn keys() -> Vec<ConfigKey> {
         flag(
             GENERATED_IDS,
             false,
-            "Whether the server makes the ids of inserted documents. A record that is sent again is then there twice.",
+            "Whether the server generates the ids of inserted documents. A retried record then \
+             creates a duplicate.",
         ),
         text(
             STREAM_TYPE,
@@ -41,13 +42,18 @@ pub(super) fn keys() -> Vec<ConfigKey> {
         text(
             RESOURCE_TYPE,
             "disabled",
-            "`index`, `alias_index`, `datastream` or `alias_datastream`: records go to such that exist already.",
+            "`index`, `alias_index`, `datastream` or `alias_datastream`: write to existing \
+             resources of this type.",
         ),
-        optional(RESOURCES, ConfigType::List, "Their names, each as `topic:name`."),
+        optional(
+            RESOURCES,
+            ConfigType::List,
+            "The names of the existing resources, each as `topic:name`.",
+        ),
         text(
             PROTOCOL,
             "plaintext",
-            "`ssl` refuses `http` URLs. Differs: `https` URLs use the TLS keys in any case.",
+            "`ssl` rejects `http` URLs. Differs: `https` URLs always use the TLS settings.",
         ),
         missing("proxy.host", ConfigType::String, "requests go straight to the URLs."),
         missing("proxy.password", ConfigType::Password, "as `proxy.host`."),

@@ -93,7 +93,7 @@ fn listed(values: &Values, key: &'static str) -> Result<Naming, ConfigProblem> {
         let (topic, name) = (topic.trim(), name.trim());
         check(name).map_err(wrong)?;
         if names.insert(topic.to_owned(), name.to_owned()).is_some() {
-            return Err(wrong(format!("the topic {topic} is there twice")));
+            return Err(wrong(format!("the topic {topic} is listed twice")));
         }
     }
     if names.is_empty() {

@@ -79,5 +79,5 @@ pub(super) fn check(name: &str) -> Result<(), String> {
         || name.len() > MAX_NAME_BYTES
         || name.starts_with(['-', '_', '+'])
         || name.contains(|c: char| c.is_control() || "\\/*?\"<>| ,#:".contains(c));
-    if is_wrong { Err(format!("no index can have the name {name:?}")) } else { Ok(()) }
+    if is_wrong { Err(format!("{name:?} is not a valid index name")) } else { Ok(()) }
 }

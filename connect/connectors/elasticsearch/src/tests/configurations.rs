@@ -12,7 +12,7 @@ fn wrong_configurations_are_refused_by_key_and_without_secrets() {
         (Confluent, "connection.password=s3cret", "needs a user"),
         (Confluent, "connection.api.key=s3cret\u{1}x", "control character"),
         (Confluent, "elastic.security.protocol=SSL", "needs https"),
-        (Confluent, "write.method=merge", "none of: insert, upsert"),
+        (Confluent, "write.method=merge", "not one of: insert, upsert"),
         (Confluent, "data.stream.type=logs", "needs data.stream.dataset"),
         (
             Confluent,
@@ -22,7 +22,7 @@ fn wrong_configurations_are_refused_by_key_and_without_secrets() {
         (
             Confluent,
             "external.resource.usage=INDEX;topic.to.external.resource.mapping=a:*",
-            "no index can",
+            "not a valid index name",
         ),
         (Confluent, "proxy.password=s3cret", "not supported"),
         (Aiven, "topic.index.map=a:b", "not supported"),

@@ -91,7 +91,7 @@ fn explain(error: &HdfsError) -> Result<String, Failure> {
         }
         HdfsError::UnsupportedFeature(why) if why.contains("encryption zone") => {
             return Err(Failure::Fatal(
-                "the folder is in an encryption zone, which is not supported".into(),
+                "the directory is in an encryption zone, which is not supported".into(),
             ));
         }
         HdfsError::GSSAPIError(_, _, why) => format!("Kerberos: {why}"),

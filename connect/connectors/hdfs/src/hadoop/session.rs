@@ -65,7 +65,7 @@ impl Drop for Session {
 fn build(cluster: &Cluster) -> Result<Client, HdfsError> {
     if let Some(dir) = cluster.conf_dir.as_ref().filter(|dir| !dir.is_dir()) {
         return Err(HdfsError::InvalidPath(format!(
-            "hadoop.conf.dir {} is no folder",
+            "hadoop.conf.dir {} is not a directory",
             dir.display()
         )));
     }

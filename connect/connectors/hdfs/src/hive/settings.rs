@@ -39,7 +39,7 @@ impl HiveSettings {
         }
         let columns = layout.partition_columns();
         let columns = columns
-            .ok_or_else(|| needs(keys::PARTITIONER, "folders with names such as year=2026"))?;
+            .ok_or_else(|| needs(keys::PARTITIONER, "directories with names such as year=2026"))?;
         let urls = parsed.list(keys::METASTORE).iter().filter(|url| !url.is_empty());
         let servers = urls.map(|url| server(url)).collect::<Result<Vec<_>, _>>()?;
         if servers.is_empty() {

@@ -90,7 +90,7 @@ impl Table<'_> {
         let keys: Vec<&str> = keys.iter().map(|key| key.text(NAME)).collect();
         let location = storage.text(LOCATION);
         if !is_at(location, &self.folder) {
-            Some(format!("is for the folder {location}, not for {}", self.folder))
+            Some(format!("is for the directory {location}, not for {}", self.folder))
         } else if keys != self.partition_columns {
             Some(format!("has the partition columns {keys:?}, not {:?}", self.partition_columns))
         } else if storage.text(3) != self.classes()[0] {

@@ -87,13 +87,16 @@ impl Steps for Moves {
             (Step::Publish { to, .. }, true, Answer::Done) => {
                 self.remakes += 1;
                 if self.remakes > MAX_REMAKES {
-                    return Err(Failure::Restart(format!("the folder of {to} keeps vanishing")));
+                    return Err(Failure::Restart(format!(
+                        "the directory of {to} keeps disappearing"
+                    )));
                 }
                 self.steps.push_front(Step::Make(parent(to).to_owned()));
             }
             (Step::Own { to, .. } | Step::Publish { to, .. }, _, Answer::Taken) => {
                 return Err(Failure::Fatal(format!(
-                    "{to} exists already, and this connector has not written it; move it away, and restart the task"
+                    "{to} already exists, and this connector has not written it; move it away, \
+                     and restart the task"
                 )));
             }
             _ => drop(self.steps.pop_front()),

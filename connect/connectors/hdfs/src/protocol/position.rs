@@ -63,15 +63,17 @@ impl Position {
         let is_same = offset == end && last.fingerprint == Some(fingerprint);
         if is_other {
             Err(Failure::Fatal(format!(
-                "the files in {folder} end with a record at offset {end} that the topic does not have, so the topic was created again \
-                 or has lost records; move that folder away or choose another topics.dir, and restart the task"
+                "the files in {folder} end with a record at offset {end} that the topic does not \
+                 have, so the topic was created again or has lost records; move that directory \
+                 away or choose another topics.dir, and restart the task"
             )))
         } else if is_same || self.has_group_offset {
             Ok(if offset == end { Seen::Written } else { Seen::New })
         } else {
             Err(Failure::Fatal(format!(
-                "the files in {folder} end at offset {end}, where no record can be compared, and the connector has no committed offset; \
-                 if the topic was created again, move that folder away; if not, set the connector's offset to {offset}"
+                "the files in {folder} end at offset {end}, where no record can be compared, and \
+                 the connector has no committed offset; if the topic was created again, move \
+                 that directory away; if not, set the connector's offset to {offset}"
             )))
         }
     }

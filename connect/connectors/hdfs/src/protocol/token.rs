@@ -35,8 +35,9 @@ impl Folders {
 
     pub(super) fn damaged(&self) -> Failure {
         Failure::Fatal(format!(
-            "{} is not as this connector has left it; move the files of its last batch to the topic's folder and remove it; the task \
-             then goes on behind the offsets in the names of the files",
+            "{} was modified outside this connector; move the files of its last batch to the \
+             topic's directory and remove it; the task then resumes after the offsets in the \
+             file names",
             self.state()
         ))
     }

@@ -45,7 +45,8 @@ fn is_allowed(name: &str) -> bool {
 pub(super) fn check_folder(folder: &str) -> Result<(), DataError> {
     if !folder.split('/').all(is_allowed) {
         return Err(DataError::new(format!(
-            "the name of the record's folder has a colon or more than {MAX_NAME} bytes, which HDFS does not allow"
+            "the name of the record's directory has a colon or more than {MAX_NAME} bytes, which \
+             HDFS does not allow"
         )));
     }
     Ok(())

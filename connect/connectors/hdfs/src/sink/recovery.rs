@@ -78,7 +78,7 @@ async fn scan(
     for (OpenedPartition { partition, .. }, takeover) in partitions {
         let end = ends.get(&partition.partition).copied().flatten();
         if let Some(offset) = end {
-            tracing::info!(%partition, offset, folder, "the folder has files up to this offset; the task goes on behind them");
+            tracing::info!(%partition, offset, folder, "the directory has files up to this offset; the task resumes after them");
         }
         takeover.scanned(end);
     }

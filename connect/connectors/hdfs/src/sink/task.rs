@@ -18,7 +18,7 @@ pub(crate) struct HdfsSinkTask(Option<Running>);
 
 impl HdfsSinkTask {
     fn running(&mut self) -> Result<&mut Running, ConnectError> {
-        self.0.as_mut().ok_or_else(|| ConnectError::fatal("the task does not run"))
+        self.0.as_mut().ok_or_else(|| ConnectError::fatal("the task is not running"))
     }
 }
 

@@ -141,9 +141,12 @@ fn members(
 }
 
 fn structure<'a>(part: &str, schema: Option<&'a Schema>) -> Result<&'a Schema, DataError> {
-    schema.filter(|schema| schema.type_() == Type::Struct && !schema.fields().is_empty()).ok_or_else(|| {
-        DataError::new(format!(
-            "the record's {part} is no struct with a schema; use a converter that gives schemas, such as Avro, or JSON with schemas.enable"
-        ))
-    })
+    schema
+        .filter(|schema| schema.type_() == Type::Struct && !schema.fields().is_empty())
+        .ok_or_else(|| {
+            DataError::new(format!(
+                "the record's {part} is not a struct with a schema; use a converter that provides \
+             schemas, such as Avro, or JSON with schemas.enable"
+            ))
+        })
 }

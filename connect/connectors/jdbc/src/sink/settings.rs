@@ -92,7 +92,7 @@ impl Settings {
         if self.action != Action::Insert && self.key_mode == KeyMode::None {
             return Err(ConfigProblem::invalid(
                 PK_MODE,
-                "an upsert or update needs a primary key; say where it comes from",
+                "an upsert or update needs a primary key; specify its source",
             ));
         }
         if self.key_mode == KeyMode::Kafka && self.key_fields.len() != KAFKA_COLUMNS.len() {

@@ -74,7 +74,7 @@ impl Running {
         self.tries.failed_writes += 1;
         if self.tries.failed_writes > self.settings.retries {
             return ConnectError::fatal(format!(
-                "{failure} ({RETRIES}={} is used up)",
+                "{failure} ({RETRIES}={} is exhausted)",
                 self.settings.retries
             ));
         }
@@ -110,7 +110,7 @@ impl SinkTask for JdbcSinkTask {
         Box::pin(async move {
             self.0
                 .as_mut()
-                .ok_or_else(|| ConnectError::fatal("the task does not run"))?
+                .ok_or_else(|| ConnectError::fatal("the task is not running"))?
                 .put(records)
                 .await
         })

@@ -75,7 +75,9 @@ fn number(name: Option<&String>, columns: &[Column]) -> Result<usize, Failure> {
     let at = match name {
         Some(name) => named(INCREMENTING, name, columns)?,
         None => columns.iter().position(|column| column.numbered).ok_or_else(|| {
-            Failure::Config(format!("the database numbers no column; name one with {INCREMENTING}"))
+            Failure::Config(format!(
+                "there is no auto-increment column; name one with {INCREMENTING}"
+            ))
         })?,
     };
     match columns[at].type_ {

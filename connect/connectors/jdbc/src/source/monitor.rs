@@ -51,7 +51,7 @@ impl Monitor {
         let thread = std::thread::Builder::new().name("jdbc-tables".to_owned()).spawn(follow);
         thread
             .map_err(|error| ConnectError::fatal(format!("failed to start a thread: {error}")))?;
-        let late = |_| Err(Failure::Passing(format!("no answer came within {STARTUP_LIMIT}")));
+        let late = |_| Err(Failure::Passing(format!("no response within {STARTUP_LIMIT}")));
         first_look.recv_timeout(limit).unwrap_or_else(late).map_err(|failure| {
             ConnectError::retriable(failure.during("list the tables").to_string())
         })?;

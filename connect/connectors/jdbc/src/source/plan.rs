@@ -158,13 +158,13 @@ impl<'a> Plan<'a> {
 
     pub(super) fn value(&self, row: Vec<Cell>) -> Result<SchemaAndValue, Failure> {
         let unfit = |why: String| {
-            Failure::Row(format!("{why}; mend the row, or convert the column in a query"))
+            Failure::Row(format!("{why}; fix the row, or convert the column in a query"))
         };
         let mut values = Vec::with_capacity(row.len());
         for ((cell, form), column) in row.into_iter().zip(&self.forms).zip(&self.columns) {
             let value = self.settings.mapping.value(cell, *form);
             values.push(value.ok_or_else(|| {
-                unfit(format!("Connect has no such value as one in the column {}", column.name))
+                unfit(format!("Connect cannot represent a value in the column {}", column.name))
             })?);
         }
         let value =

@@ -39,7 +39,7 @@ impl Reader {
             else {
                 self.link.discard();
                 self.link.note.send_replace(Some(
-                    "waits for a table that the configuration chooses".to_owned(),
+                    "waits for a table that matches the configuration".to_owned(),
                 ));
                 return std::future::pending().await;
             };
@@ -125,7 +125,8 @@ pub(super) async fn open_work(
 ) -> Result<OpenWork, Failure> {
     session.open_work(watch).await.map_err(|failure| {
         Failure::Passing(format!(
-            "the open transactions cannot be listed ({failure}); with {WAIT}=false the connector does without, and skips rows that commit late"
+            "the open transactions cannot be listed ({failure}); with {WAIT}=false the connector \
+             does not list them, and skips rows that commit late"
         ))
     })
 }

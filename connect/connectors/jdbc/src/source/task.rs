@@ -48,8 +48,9 @@ impl SourceTask for JdbcSourceTask {
         Box::pin(async move {
             let settings = Settings::new(config)?;
             let tables = TableName::parse_list(config.get(TASK_TABLES).map_or("", String::as_str));
-            let tables = tables
-                .ok_or_else(|| ConfigProblem::invalid(TASK_TABLES, "this is no list of tables"))?;
+            let tables = tables.ok_or_else(|| {
+                ConfigProblem::invalid(TASK_TABLES, "this is not a list of tables")
+            })?;
             let mut feeds = Vec::new();
             for origin in Origin::all(&settings, tables) {
                 feeds.push((
@@ -79,7 +80,7 @@ impl SourceTask for JdbcSourceTask {
     fn poll(&mut self) -> BoxFuture<'_, Result<Vec<SourceRecord>, ConnectError>> {
         Box::pin(async move {
             let running =
-                self.0.as_mut().ok_or_else(|| ConnectError::fatal("the task does not run"))?;
+                self.0.as_mut().ok_or_else(|| ConnectError::fatal("the task is not running"))?;
             match tokio::time::timeout(POLL, running.batches.recv()).await {
                 Err(_) => {
                     running.is_waiting = running.queries.take_is_waiting();

@@ -33,7 +33,8 @@ pub(crate) enum UrlError {
     #[error("the URL's parameter {0} has a value that is not known")]
     Value(&'static str),
     #[error(
-        "the URL asks to check who signed the server's certificate; name the file of that authority with sslrootcert or serverSslCert"
+        "the URL requires verification of the server's certificate; specify the CA file with \
+         sslrootcert or serverSslCert"
     )]
     NoAuthority,
 }

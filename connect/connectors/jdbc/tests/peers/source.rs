@@ -171,7 +171,7 @@ async fn it_reconnects_and_outlives_a_dropped_table(db: Database) {
 async fn columns_that_do_not_suit_the_mode_are_refused(db: Database) {
     db.run(TIMED).await;
     for (pairs, words) in [
-        ("mode=incrementing", "numbers no column"),
+        ("mode=incrementing", "no auto-increment column"),
         ("mode=incrementing; incrementing.column.name=at", "does not hold whole numbers"),
         ("mode=timestamp; timestamp.column.name=absent", "there is no column absent"),
         ("mode=timestamp; timestamp.column.name=changed", "may be null"),

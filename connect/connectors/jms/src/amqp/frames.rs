@@ -40,7 +40,7 @@ pub(crate) struct Frame {
 }
 
 fn not_amqp() -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, "the broker's answer is not AMQP 1.0")
+    io::Error::new(io::ErrorKind::InvalidData, "the broker's response is not AMQP 1.0")
 }
 
 impl Frames {

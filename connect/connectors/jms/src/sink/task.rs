@@ -45,7 +45,7 @@ impl SinkTask for JmsSinkTask {
         Box::pin(async {
             self.running
                 .as_mut()
-                .ok_or_else(|| ConnectError::fatal("the task does not run"))?
+                .ok_or_else(|| ConnectError::fatal("the task is not running"))?
                 .put(records)
                 .await
         })

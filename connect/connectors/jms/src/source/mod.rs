@@ -62,7 +62,7 @@ impl SourceConnector for JmsSourceConnector {
 
     fn exactly_once_support(&self, _config: &Config) -> ExactlyOnceSupport {
         ExactlyOnceSupport::Unsupported(
-            "a JMS broker delivers again what it has no acknowledgement for".to_owned(),
+            "a JMS broker redelivers unacknowledged messages".to_owned(),
         )
     }
 

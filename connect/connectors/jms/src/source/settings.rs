@@ -29,7 +29,10 @@ pub(super) fn def(names: &Names) -> ConfigDef {
             SELECTOR,
             "A JMS selector, such as `region = 'north'`. Only messages that match are read.",
         ),
-        flag(DURABLE, "Whether the broker keeps a topic's messages while the connector is away."),
+        flag(
+            DURABLE,
+            "Whether the broker keeps a topic's messages while the connector is offline.",
+        ),
         flag(SHARED, "Whether several tasks share the messages of a topic. It needs AMQP."),
         optional(NAME, "The name of a subscription that is durable or shared."),
         optional(
@@ -41,12 +44,13 @@ pub(super) fn def(names: &Names) -> ConfigDef {
             "client",
             "`client`, `auto` or `dups_ok`. Differs: with each, a message is acknowledged when Kafka has it.",
         ),
-        number(BATCH, 1024, (1, MAX_MESSAGES), "The most records of one poll."),
+        number(BATCH, 1024, (1, MAX_MESSAGES), "The maximum number of records per poll."),
         number(
             PENDING,
             4096,
             (1, MAX_MESSAGES),
-            "The most messages that a task has read and not acknowledged. Differs: they also take at most about 16 MiB.",
+            "The maximum number of unacknowledged messages per task. Differs: they are also \
+             limited to about 16 MiB.",
         ),
         missing("use.permissive.schema", "the fields that JMS always gives are required."),
     ];

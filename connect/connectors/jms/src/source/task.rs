@@ -120,7 +120,7 @@ impl SourceTask for JmsSourceTask {
         Box::pin(async {
             self.running
                 .as_mut()
-                .ok_or_else(|| ConnectError::fatal("the task does not run"))?
+                .ok_or_else(|| ConnectError::fatal("the task is not running"))?
                 .poll()
                 .await
         })

@@ -41,9 +41,10 @@ impl Group {
     pub(super) fn gauges(&self, id: &str) -> impl Iterator<Item = Gauge> + use<> {
         let gauge =
             |name, help, value| Gauge { name, help, labels: vec![("group", id.to_owned())], value };
-        let help = "Most records that a group would read a second time on the target";
+        let help = "Maximum number of records that a group would reread on the target";
         let repeated = gauge("mirror_group_repeated_offsets", help, self.repeated as f64);
-        let help = "When the offsets were read that a group now has on the target";
+        let help =
+            "Time at which a group's current offsets on the target were read from the source";
         let as_of = self.committed_as_of.map(|ms| ms as f64 / 1000.0);
         let synced = as_of.map(|it| gauge("mirror_group_synced_timestamp_seconds", help, it));
         [repeated].into_iter().chain(synced)

@@ -17,7 +17,8 @@ impl Others {
         let other_way = if translated >= end {
             "commit that offset for it there, which skips only them and copies of what it has read"
         } else {
-            "let it read on at the source first, because a commit of that offset may skip copies that it has not read"
+            "let it continue on the source first, because a commit of that offset may skip \
+             copies that it has not read"
         };
         format!(
             "the group {group} is not moved in {copy}, which has records of other producers before the offset {end}: let it read them \

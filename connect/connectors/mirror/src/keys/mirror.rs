@@ -54,7 +54,7 @@ fn common() -> ConfigDef {
         key(TARGET_ALIAS, Text, "target", "A name for the worker's cluster."),
         key(ENABLED, Boolean, "true", "With false the connector has no tasks."),
         key(POLICY, Class, default_policy, policies).check(Validator::Custom(policy)),
-        key(SEPARATOR, Text, ".", "What stands between the alias and a topic's name."),
+        key(SEPARATOR, Text, ".", "The separator between the alias and the topic name."),
         key(
             INTERNAL_SEPARATOR,
             Boolean,

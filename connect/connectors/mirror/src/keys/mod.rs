@@ -70,7 +70,7 @@ fn only_bytes(class: &str) -> Result<(), String> {
 /// The worker takes these defaults in place of its own converters.
 fn converters() -> ConfigDef {
     let bytes = "org.apache.kafka.connect.converters.ByteArrayConverter";
-    let doc = "Only the converter of bytes is possible, whatever the worker has.";
+    let doc = "Only ByteArrayConverter is supported, regardless of the worker's default.";
     def_of(
         ["key.converter", "value.converter", "header.converter"].map(|name| {
             key(name, ConfigType::Class, bytes, doc).check(Validator::Custom(only_bytes))
@@ -79,6 +79,7 @@ fn converters() -> ConfigDef {
 }
 
 fn provenance() -> ConfigKey {
-    let doc = "Add the header __replicator_id to each copy, by which the opposite direction knows that it must not copy it back.";
+    let doc = "Add the header __replicator_id to each copy, so that replication in the opposite direction \
+     does not copy it back.";
     key(PROVENANCE, ConfigType::Boolean, "false", doc)
 }

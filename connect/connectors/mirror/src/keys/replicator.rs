@@ -11,12 +11,12 @@ use super::{
 /// What stands for the original's name in `topic.rename.format`.
 pub(crate) const PLACEHOLDER: &str = "${topic}";
 pub(crate) const TRANSLATOR_TASKS: &str = "offset.translator.tasks.max";
-pub(crate) const TRANSLATE: &str = "this class translates no offsets of groups; MirrorCheckpointConnector does, beside MirrorSourceConnector";
+pub(crate) const TRANSLATE: &str = "this class does not translate group offsets; use MirrorCheckpointConnector with MirrorSourceConnector";
 
 pub(crate) fn def() -> ConfigDef {
     let has_placeholder = |format: &str| {
         let why =
-            || format!("it must contain {PLACEHOLDER}, so that each topic has a copy of its own");
+            || format!("it must contain {PLACEHOLDER}, so that each topic has a separate copy");
         if format.contains(PLACEHOLDER) { Ok(()) } else { Err(why()) }
     };
     let interval = |name, doc| key(name, Long, "120000", doc).check(Validator::at_least(0));
@@ -32,10 +32,10 @@ pub(crate) fn def() -> ConfigDef {
             "topic.preserve.partitions",
             Boolean,
             "true",
-            "Write each record to the partition that has its original's number.",
+            "Write each record to the same partition number as on the source.",
         ),
         key("topic.config.sync", Boolean, "true", "Copy changes of the topics' configs."),
-        interval("topic.config.sync.interval.ms", "How often to do that."),
+        interval("topic.config.sync.interval.ms", "How often to sync topic configs."),
         key(
             "topic.timestamp.type",
             Text,
@@ -61,7 +61,7 @@ fn unsupported() -> [ConfigKey; 12] {
     }
     let limited =
         |name, type_, doc, check| optional(name, type_, doc).check(Validator::Custom(check));
-    let bytes = |name| limited(name, Class, "Only the converter of bytes is possible.", only_bytes);
+    let bytes = |name| limited(name, Class, "Only ByteArrayConverter is supported.", only_bytes);
     [
         bytes("src.key.converter"),
         bytes("src.value.converter"),
@@ -77,10 +77,10 @@ fn unsupported() -> [ConfigKey; 12] {
         limited("offset.translator.tasks.separate", Boolean, "Only false is possible.", |value| {
             only(value, "false", TRANSLATE)
         }),
-        limited("offset.translator.batch.period.ms", Int, "It is refused.", |value| {
+        limited("offset.translator.batch.period.ms", Int, "Not supported.", |value| {
             only(value, "", TRANSLATE)
         }),
-        limited("offset.translator.batch.size", Int, "It is refused.", |value| {
+        limited("offset.translator.batch.size", Int, "Not supported.", |value| {
             only(value, "", TRANSLATE)
         }),
         limited("offset.timestamps.commit", Boolean, "Only false is possible.", |value| {
@@ -93,11 +93,11 @@ fn unsupported() -> [ConfigKey; 12] {
                 "nothing is committed on the source; the worker's metrics have the lag",
             )
         }),
-        limited("schema.subject.translator.class", Text, "It is refused.", |value| {
+        limited("schema.subject.translator.class", Text, "Not supported.", |value| {
             only(value, "", NO_SCHEMAS)
         }),
-        limited("provenance.header.filter.overrides", Text, "It is refused.", |value| {
-            only(value, "", "no record is copied back to where its header says that it comes from")
+        limited("provenance.header.filter.overrides", Text, "Not supported.", |value| {
+            only(value, "", "a record is never copied back to the origin in its provenance header")
         }),
     ]
 }

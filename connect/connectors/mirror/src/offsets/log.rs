@@ -73,7 +73,7 @@ impl SyncLog {
                 match read_sync(&record) {
                     Some((partition, sync)) => self.add(partition, sync),
                     None => {
-                        tracing::warn!(topic = %record.topic, record.offset, "this is no offset sync");
+                        tracing::warn!(topic = %record.topic, record.offset, "the record is not an offset sync");
                     }
                 }
             }

@@ -89,7 +89,7 @@ impl Assignment {
             let parts =
                 item.rsplit_once('-').and_then(|(topic, it)| Some((topic, it.parse().ok()?)));
             let (topic, number) = parts.ok_or_else(|| {
-                ConfigProblem::invalid(PARTITIONS, format!("{item} is no partition"))
+                ConfigProblem::invalid(PARTITIONS, format!("{item} is not a partition"))
             })?;
             Ok((
                 TopicPartition::new(Str::copy(topic), number),

@@ -77,10 +77,11 @@ impl Copies<'_> {
         for change in &changes {
             match alter(vec![change.clone()]).await {
                 Err(error) if error.code().is_some() && !error.is_retriable() => {
-                    tracing::warn!(topic = name, config = change.0, %error, "the target refuses a config");
+                    tracing::warn!(topic = name, config = change.0, %error, "the target rejected a config");
                     if let Some(it) = shortfalls.iter().find(|it| it.name == change.0) {
                         obstacle = Some(format!(
-                            "{name} would delete its records by {it}, and the target refuses to change that ({error}): set it on the copy"
+                            "{name} would delete its records by {it}, and the target rejected \
+                             the change ({error}): set it on the copy"
                         ));
                     }
                 }

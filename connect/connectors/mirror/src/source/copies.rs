@@ -72,7 +72,7 @@ impl Copies<'_> {
     ) {
         let (name, all) = (&original.name, original.partitions.len());
         if let Some(error) = &original.error {
-            return plan.notes.push(format!("{name} is not copied: the source answers {error}"));
+            return plan.notes.push(format!("{name} is not copied: the source returned {error}"));
         }
         let is_limited = self.settings.keeps_partitions || copy.error.is_some();
         let count = if is_limited { all.min(copy.partitions.len()) } else { all };

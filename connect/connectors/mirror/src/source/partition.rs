@@ -46,7 +46,7 @@ impl Partition {
             (source_partition(&settings.naming, &id), settings.naming.copy_name(&id.topic));
         let unreadable = || {
             ConnectError::fatal(format!(
-                "the stored offset of {id} is none of this connector's; set it anew"
+                "the stored offset of {id} is not valid for this connector; set it again"
             ))
         };
         let position = offsets.offset(&origin).map(|it| Position::read(&it).ok_or_else(unreadable));
@@ -69,7 +69,7 @@ impl Partition {
         if settings.reading.fails_on_loss {
             let id = &self.id;
             return Err(ConnectError::fatal(format!(
-                "{id}: {loss}. To go on, set the connector's offset of this partition"
+                "{id}: {loss}. To continue, set the connector's offset of this partition"
             )));
         }
         tracing::warn!(partition = %self.id, "{loss}");

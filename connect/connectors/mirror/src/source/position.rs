@@ -42,11 +42,11 @@ pub(super) enum Loss {
     #[error("the source has deleted the offsets from {from} to before {to}, which were not copied")]
     Deleted { from: i64, to: i64 },
     #[error(
-        "the source has lost records that were copied: it was read up to {from}, and goes on at {to}"
+        "the source has lost records that were copied: it was read up to {from}, and resumes at {to}"
     )]
     Truncated { from: i64, to: i64 },
     #[error(
-        "the source's topic was deleted and made anew; the old one was copied up to the offset {from}"
+        "the source's topic was deleted and recreated; the old one was copied up to the offset {from}"
     )]
     MadeAnew { from: i64 },
 }

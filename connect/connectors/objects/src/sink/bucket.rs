@@ -82,7 +82,7 @@ impl Bucket {
         };
         let ledger = serde_json::from_slice(&bytes).map_err(|_| {
             ConnectError::fatal(format!(
-                "{path} is no ledger; if you delete it, the last files may be written twice"
+                "{path} is not a valid ledger; if you delete it, the last files may be written twice"
             ))
         })?;
         Ok(Some((ledger, version)))

@@ -41,13 +41,15 @@ impl<'a> Entry<'a> {
             }
         };
         if place.folder.len() > MAX_FOLDER_BYTES {
-            let why =
-                format!("the path of the record's folder has more than {MAX_FOLDER_BYTES} bytes");
+            let why = format!(
+                "the path of the record's directory has more than {MAX_FOLDER_BYTES} bytes"
+            );
             return Err(DataError::new(why));
         }
         // The claim of such a file could never be published.
         if settings.is_azure && place.folder.contains(is_refused_by_azure) {
-            let why = "the path of the record's folder has a character that Azure does not allow";
+            let why =
+                "the path of the record's directory has a character that Azure does not allow";
             return Err(DataError::new(why));
         }
         let [_, has_keys, has_headers] = settings.formats.each_ref().map(Option::is_some);

@@ -34,19 +34,19 @@ const AVRO: &str = "io.confluent.connect.s3.format.avro.AvroFormat";
 pub(super) fn def(cloud: Cloud) -> ConfigDef {
     let key = ConfigKey::with_default;
     let own = [
-        key(STORE_KEYS, Boolean, "false").doc(Low, "Whether each file has one beside it with the keys."),
+        key(STORE_KEYS, Boolean, "false").doc(Low, "Whether to write record keys to a companion file."),
         key(KEYS_FORMAT, Class, AVRO).doc(Low, "The format of the files with keys."),
-        key(STORE_HEADERS, Boolean, "false").doc(Low, "Whether each file has one beside it with the headers."),
+        key(STORE_HEADERS, Boolean, "false").doc(Low, "Whether to write record headers to a companion file."),
         key(HEADERS_FORMAT, Class, AVRO).doc(Low, "The format of the files with headers."),
         key(NULLS, Text, "fail").doc(Medium, "A record without a value: fail, ignore, or write its key and headers."),
-        key(REPORT_NULLS, Boolean, "true").doc(Low, "Whether ignored ones go to the dead-letter topic, if there is one."),
-        key(TOMBSTONE_FOLDER, Text, "tombstone").doc(Low, "The folder that they are written to."),
+        key(REPORT_NULLS, Boolean, "true").doc(Low, "Whether ignored tombstones go to the dead-letter topic, if there is one."),
+        key(TOMBSTONE_FOLDER, Text, "tombstone").doc(Low, "The directory that tombstones are written to."),
         key(CONDITIONAL, Boolean, "true").doc(
             Low,
             "Turn it off for a store without conditional writes. Two tasks that have the same partition then do not notice each other.",
         ),
         ConfigKey::optional(STATE_DIR, Text)
-            .doc(Low, "The folder for ledgers and unfinished files. By default _vltava in topics.dir."),
+            .doc(Low, "The directory for ledgers and unfinished files. By default _vltava in topics.dir."),
         key(MEMORY, Long, "67108864").check(Validator::at_least(1 << 20)).doc(
             Medium,
             "How much of its open files a task keeps in memory. It keeps the rest in the store.",

@@ -23,8 +23,8 @@ impl Writing {
             let Some(Partition { protocol, .. }) = self.partitions.get(partition) else { continue };
             if protocol.starts_before_ledger() {
                 tracing::warn!(%partition, ?committed,
-                    "the store has had records of these offsets, and the records are written again: \
-                     the offsets were reset, the topic was made anew, or uncommitted files were removed");
+                    "rewriting offsets that were already written to the store: the offsets were \
+                     reset, the topic was recreated, or uncommitted files were removed");
             }
             starts.extend(protocol.start().map(|start| (partition.clone(), start)));
         }

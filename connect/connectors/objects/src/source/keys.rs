@@ -42,26 +42,28 @@ pub(super) fn def() -> ConfigDef {
     let keys = [
         key(MODE, Text, "RESTORE_BACKUP").doc(
             High,
-            "RESTORE_BACKUP: the names that a sink gave the files say the topic and the partition. GENERIC: topic.regex.list says the topic.",
+            "RESTORE_BACKUP: the topic and partition come from the file names that a sink wrote. \
+             GENERIC: the topic comes from topic.regex.list.",
         ),
-        key(TOPICS_DIR, Text, "topics").doc(High, "The folder that is read, with all below it. Empty: the whole bucket."),
+        key(TOPICS_DIR, Text, "topics").doc(High, "The directory to read recursively. Empty: the whole bucket."),
         key(RULES, Text, "").doc(
             High,
             "For GENERIC: entries topic:regex with commas between them. A file goes to the first topic whose expression matches its whole path.",
         ),
-        key(FILE_DELIMITER, Text, "+").doc(Low, "What stands between the topic, the partition and the offset in a file's name."),
-        key(POLL_INTERVAL, Long, "60000").check(up_to(1, DAY_MS)).doc(Medium, "How often the folder is listed for new files."),
+        key(FILE_DELIMITER, Text, "+").doc(Low, "The delimiter between the topic, the partition and the offset in a file name."),
+        key(POLL_INTERVAL, Long, "60000").check(up_to(1, DAY_MS)).doc(Medium, "How often the directory is listed for new files."),
         key(DELAY, Long, "5000").check(up_to(0, DAY_MS)).doc(
             Low,
             "How long a new file waits, so that older ones whose uploads still run are read in their order.",
         ),
         key(MAX_UPLOAD, Long, "3600000").check(up_to(0, 3650 * DAY_MS)).doc(
             Low,
-            "The longest that a file may take to appear after the time that the store gives it. Files that were read are remembered at least so long.",
+            "The maximum delay between a file's timestamp in the store and its appearance in \
+             listings. Processed files are tracked for at least this long.",
         ),
         key(STARTING_TIME, Long, "0").doc(Low, "Files that were written before this time, in milliseconds since 1970, are left out."),
-        key(BATCH_SIZE, Int, "1000").check(up_to(1, 100_000)).doc(Low, "The most records of one poll."),
-        key(ON_ERROR, Text, "fail").doc(Medium, "What a file that cannot be read does: fail stops the task, log and ignore leave out the rest of the file."),
+        key(BATCH_SIZE, Int, "1000").check(up_to(1, 100_000)).doc(Low, "The maximum number of records per poll."),
+        key(ON_ERROR, Text, "fail").doc(Medium, "How to handle an unreadable file: fail stops the task, log and ignore skip the rest of the file."),
         key(WITH_KEYS, Boolean, "false").doc(Medium, "For RESTORE_BACKUP: whether the sink has written files of keys, which are then restored."),
         key(KEYS_FORMAT, Class, "io.confluent.connect.s3.format.avro.AvroFormat").doc(Low, "The format of the files of keys."),
         key(WITH_HEADERS, Boolean, "false").doc(Medium, "For RESTORE_BACKUP: whether the sink has written files of headers, which are then restored."),

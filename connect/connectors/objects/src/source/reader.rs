@@ -88,7 +88,7 @@ impl Reader {
             (next, Status::AtEnd)
         } else {
             let folder = &self.settings.selection.folder;
-            (next, Status::NoFiles(format!("the folder {folder}/ has no file for this task")))
+            (next, Status::NoFiles(format!("the directory {folder}/ has no file for this task")))
         };
         let (link, settings) = (self.link.clone(), Arc::clone(&self.settings));
         // Each in a task of its own, so that its request goes on while the records before it wait for a poll.

@@ -61,7 +61,7 @@ impl Reader {
                 let advice = "remove it, or set behavior.on.error=log";
                 return Err(ConnectError::fatal(format!("{file}: {why}; {advice}")).into());
             }
-            OnError::Log => tracing::warn!(file, why, "the rest of a file is left out"),
+            OnError::Log => tracing::warn!(file, why, "skipping the rest of a file"),
             OnError::Ignore => {}
         }
         Ok(())

@@ -64,7 +64,7 @@ impl SourceTask for S3SourceTask {
     fn poll(&mut self) -> BoxFuture<'_, Result<Vec<SourceRecord>, ConnectError>> {
         Box::pin(async move {
             let running =
-                self.0.as_mut().ok_or_else(|| ConnectError::fatal("the task does not run"))?;
+                self.0.as_mut().ok_or_else(|| ConnectError::fatal("the task is not running"))?;
             match tokio::time::timeout(POLL, running.batches.recv()).await {
                 Err(_) => Ok(Vec::new()),
                 Ok(Some(batch)) => Ok(batch),

@@ -64,9 +64,10 @@ impl Tracked {
         match self.recent.forgotten.end_listing() {
             0 => Ok(()),
             unread => Err(ConnectError::fatal(format!(
-                "{unread} of the files for {} were never read and cannot be found: they have appeared with times older than {} allows, \
-                 or match only since the configuration was changed; upload them again, reset the offsets to read all files again, \
-                 or remove \"{RECENT}\" from that offset to go on without them",
+                "{unread} of the files for {} were never read and cannot be found: they appeared \
+                 with timestamps older than {} allows, or match only since the configuration was \
+                 changed; upload them again, reset the offsets to read all files again, or \
+                 remove \"{RECENT}\" from that offset to continue without them",
                 connect_api::canonical(&self.partition),
                 super::keys::MAX_UPLOAD,
             ))),

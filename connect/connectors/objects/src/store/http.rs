@@ -26,7 +26,7 @@ pub(super) fn keys(cloud: Cloud) -> [ConfigKey; 5] {
         url(URL.to_owned())
             .doc(High, "The store's address, if it is not the cloud's own: http://host:port."),
         ConfigKey::optional(AUTHORITIES, Password)
-            .doc(Low, "The authorities to trust, as PEM, in place of the system's."),
+            .doc(Low, "The CAs to trust, as PEM, instead of the system trust store."),
         url(proxy).doc(Low, "An HTTP proxy."),
         ConfigKey::optional(user, Text).doc(Low, "The user at the proxy."),
         ConfigKey::optional(password, Password).doc(Low, "The password at the proxy."),
@@ -76,7 +76,7 @@ impl Connections {
             .timeout(REQUEST_TIMEOUT)
             .redirect(reqwest::redirect::Policy::none());
         let failed = |error: reqwest::Error| {
-            ConnectError::fatal(format!("cannot make an HTTP client: {}", error.without_url()))
+            ConnectError::fatal(format!("cannot create an HTTP client: {}", error.without_url()))
         };
         let [url, user, password] = proxy_keys(cloud).map(|key| given(parsed, &key));
         if let Some(url) = url {

@@ -107,7 +107,7 @@ impl StoreSettings {
                     async { ask(self.open(&ConnectorContext::new("", Path::new("/")))?).await };
                 match tokio::time::timeout(CHECK_TIMEOUT, asked).await {
                     Ok(result) => result.map_err(|error| error.to_string()),
-                    Err(_) => Err(format!("the store gave no answer within {CHECK_TIMEOUT:?}")),
+                    Err(_) => Err(format!("the store did not respond within {CHECK_TIMEOUT:?}")),
                 }
             })
         };

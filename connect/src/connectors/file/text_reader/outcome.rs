@@ -12,7 +12,7 @@ use super::MAX_LINE_BYTES;
 pub enum ReadError {
     #[error("cannot read {path}: {source}")]
     Io { path: PathBuf, source: io::Error },
-    #[error("{path} is no regular file; name a text file")]
+    #[error("{path} is not a regular file; name a text file")]
     NotAFile { path: PathBuf },
     #[error("line {line} of {path} is longer than {MAX_LINE_BYTES} bytes; is this a text file?")]
     LineTooLong { path: PathBuf, line: u64 },

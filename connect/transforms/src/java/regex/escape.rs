@@ -95,7 +95,8 @@ impl Parser {
             _ => (0..4).map(|_| self.next()).collect::<Parsed<_>>()?,
         };
         let code = u32::from_str_radix(&digits, 16).ok().filter(|_| !digits.starts_with('+'));
-        code.and_then(char::from_u32).ok_or_else(|| self.wrong("this is no code of a character"))
+        code.and_then(char::from_u32)
+            .ok_or_else(|| self.wrong("this is not a valid character code"))
     }
 
     /// What follows `[`.

@@ -150,7 +150,7 @@ impl Parser {
         let is_name = name.starts_with(|c: char| c.is_ascii_alphabetic())
             && name.chars().all(|c| c.is_ascii_alphanumeric());
         if !is_name || self.groups.iter().flatten().any(|known| *known == name) {
-            return Err(self.wrong("a group needs a name of its own, of letters and digits"));
+            return Err(self.wrong("a group needs a unique name of letters and digits"));
         }
         Ok(name)
     }

@@ -159,10 +159,10 @@ impl World {
             Order::RemoveVoter { id, .. } => {
                 self.voters.remove(id);
                 self.lost.remove(id);
-                assert!(!self.voters.is_empty(), "nobody votes");
+                assert!(!self.voters.is_empty(), "there are no voters");
                 if self.leader == *id {
                     let fit = self.voters.difference(&self.lost).next();
-                    self.leader = *fit.expect("nobody can lead");
+                    self.leader = *fit.expect("no voter can lead");
                 }
             }
             Order::Unregister(id) => {
@@ -225,7 +225,7 @@ impl World {
     /// The only volume is gone, and a person has said that everything may be lost.
     pub(super) fn begin_anew(&mut self, id: i32) {
         let pod = self.pods.get_mut(&id).expect("it has a pod");
-        assert!(std::mem::take(&mut pod.given_up), "nobody has asked for that");
+        assert!(std::mem::take(&mut pod.given_up), "that was not requested");
         self.load.insert(id, 0);
     }
 
@@ -284,7 +284,7 @@ impl World {
                     self.lost.insert(*id);
                     if self.leader == *id {
                         let fit = self.voters.difference(&self.lost).next();
-                        self.leader = *fit.expect("somebody can lead");
+                        self.leader = *fit.expect("a voter can lead");
                     }
                 }
                 let others = self.load.values().sum::<u64>();

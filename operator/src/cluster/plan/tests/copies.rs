@@ -59,7 +59,7 @@ fn a_ready_cluster_names_one_that_cannot_get_more_until_it_has_them() {
     let mut world = with(1, &[OFFSETS]);
     (world.replicas, world.blocked) = (3, Some(OFFSETS.to_owned()));
     world.run_passes();
-    let said = "topic __consumer_offsets has fewer replicas than it should, and the operator's log says why";
+    let said = "topic __consumer_offsets has fewer replicas than it should; see the operator's log";
     assert_eq!(world.shortcomings.as_deref(), Some(said), "nothing of the brokers' text");
     world.blocked = None;
     world.run_passes();

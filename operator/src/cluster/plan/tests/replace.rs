@@ -133,14 +133,15 @@ fn what_is_lost_by_force_is_said_and_not_waited_for() {
     until(&mut world, |world| world.scaling.replacing.is_none());
     let verdict = world.verdict.clone().unwrap();
     assert!(matches!(verdict, Verdict::Stalled(Reason::VolumeLost, _)), "{verdict:?}");
-    let text = "broker 1 has everything again that others have; partitions of topic orders have no leader: an unclean election";
+    let text = "broker 1 has recovered all data that others have; partitions of topic orders have no \
+     leader: an unclean election";
     assert!(verdict.message().starts_with(text), "{verdict:?}");
     world.run_passes();
 
     // Brokers of an older release do not tell it from what is still being copied.
     older.counts_all_as_behind = true;
     let verdict = some(&mut older);
-    assert!(verdict.message().contains("1 of 3 replicas are not in sync yet; if this stays so,"));
+    assert!(verdict.message().contains("1 of 3 replicas are not in sync yet; if this persists,"));
     older.unelectable.clear();
     older.run_passes();
 }
@@ -178,7 +179,7 @@ fn a_broker_that_works_keeps_its_volume_while_another_is_away() {
     assert_eq!(world.log, [""; 0]);
     world.pods.get_mut(&2).unwrap().evicted = false;
     world.run_passes();
-    check(&world, 3, 1, "when nobody is away");
+    check(&world, 3, 1, "when no broker is offline");
 }
 
 #[test]

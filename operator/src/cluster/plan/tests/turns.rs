@@ -7,7 +7,7 @@ fn a_restart_of_all_stateful_sets_is_one_of_a_broker_at_a_time() {
     let mut world = World::of(3);
     world.restarts_sets = true;
     world.pass(None);
-    assert_eq!(world.down(), [0; 0], "nobody stops before its turn");
+    assert_eq!(world.down(), [0; 0], "no broker stops before its turn");
     world.run_passes();
     assert_eq!(world.log, ["restart 1", "restart 2", "restart 0"]);
 }

@@ -100,7 +100,7 @@ fn a_volume_is_filled_while_a_person_is_waited_for() {
     // `kubectl delete pvc data-demo-3`: its pod still holds it.
     world.volumes.get_mut(&3).unwrap().deleted = true;
     assert_eq!(some(&mut world).reason(), Reason::VolumeLost);
-    assert_eq!(world.scaling.replacing, None, "broker 1 has everything again");
+    assert_eq!(world.scaling.replacing, None, "broker 1 has recovered all data");
     world.volumes.get_mut(&3).unwrap().request = Some(Request::Safely);
     world.run_passes();
     assert_eq!(world.volumes[&3].generation, 1);

@@ -116,7 +116,7 @@ async fn a_listener_that_cannot_work_is_refused_with_its_place() {
     for (listener, why) in [
         (json!({"name": "scram", "type": "internal", "port": 9100}), "the name is taken"),
         (json!({"name": "a", "type": "internal", "port": 9644}), "port 9644 is taken"),
-        (json!({"name": "a", "type": "ingress", "port": 9100}), "a host name of its own"),
+        (json!({"name": "a", "type": "ingress", "port": 9100}), "a unique host name"),
         (
             json!({"name": "a", "type": "internal", "port": 9100, "authentication": "oauth"}),
             "go together",

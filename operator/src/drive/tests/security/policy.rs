@@ -27,7 +27,7 @@ async fn a_policy_that_was_orphaned_is_taken_up_and_that_of_somebody_else_stays(
 
     policy["metadata"]["labels"] = json!({"vltava.dev/cluster": "demo"});
     demo.api.put(POLICY, policy.clone());
-    assert!(message(&demo.run(2).await).contains("NetworkPolicy demo-broker of its own"));
+    assert!(message(&demo.run(2).await).contains("needs to own NetworkPolicy demo-broker:"));
     change(&demo.api, "/spec", json!({"security": {"mode": "optional"}}));
     demo.run(4).await;
     assert_eq!((demo.stage(), demo.api.get(POLICY)), (json!("optional"), Some(policy)));

@@ -46,7 +46,7 @@ pub(super) fn numbers(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path:
         // Decimal fractions are not exact.
         let is_whole = |n: f64| n.round() >= 1.0 && (n - n.round()).abs() < 1e-9;
         if !step.is_some_and(|step| is_whole(step / divisor)) {
-            let what = format!("numbers are written that are no multiples of {divisor}");
+            let what = format!("numbers are written that are not multiples of {divisor}");
             walk.report("MULTIPLE_OF_CHANGED", &format!("{path}/multipleOf"), what);
         }
     }

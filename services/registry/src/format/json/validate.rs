@@ -91,7 +91,7 @@ fn misfit(keyword: &str, value: &Value) -> Option<&'static str> {
         }
         "multipleOf" => (value.as_f64().is_some_and(|n| n > 0.0), "a number above 0"),
         "minLength" | "maxLength" | "minItems" | "maxItems" | "minProperties" | "maxProperties" => {
-            (value.as_f64().is_some_and(|n| n >= 0.0 && n.fract() == 0.0), "a whole number from 0")
+            (value.as_f64().is_some_and(|n| n >= 0.0 && n.fract() == 0.0), "a non-negative integer")
         }
         "uniqueItems" => (value.is_boolean(), "true or false"),
         _ => return None,

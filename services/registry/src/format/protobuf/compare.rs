@@ -57,7 +57,7 @@ fn messages(walk: &mut Walk, reader: &MessageDescriptor, writer: &MessageDescrip
             if is_required(&lost) {
                 walk.report("REQUIRED_FIELD_REMOVED", lost.full_name(), "the reader lacks it");
             } else if oneof_of(&lost).is_some_and(stays) {
-                let what = "the reader would take the oneof for empty";
+                let what = "the reader would treat the oneof as empty";
                 walk.report("ONEOF_FIELD_REMOVED", lost.full_name(), what);
             }
         }

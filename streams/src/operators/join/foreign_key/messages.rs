@@ -119,5 +119,5 @@ fn read(message: &Value) -> Option<(Subscriber, u8, Bytes)> {
 }
 
 fn unreadable() -> ProcessError {
-    ProcessError::Record("it is no message of a foreign-key join of this release".to_owned())
+    ProcessError::Record("it is not a foreign-key join message of this release".to_owned())
 }

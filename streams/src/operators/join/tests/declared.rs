@@ -17,7 +17,7 @@ fn what_cannot_be_joined_is_refused() {
         (
             "events",
             "join: {with: orders, value: left, within: soon}",
-            "join.within: `soon` is no length of time",
+            "join.within: `soon` is not a duration",
         ),
         (
             "events",

@@ -45,9 +45,9 @@ fn mistakes_are_named() {
     for (windows, message) in [
         ("grace: 1s", "steps[1].windowedBy: give exactly one of tumbling, hopping"),
         ("tumbling: 1s, session: 1s", "give exactly one of"),
-        ("sliding: 1 minute", "windowedBy.sliding: `1 minute` is no length of time"),
+        ("sliding: 1 minute", "windowedBy.sliding: `1 minute` is not a duration"),
         ("tumbling: 0s", "windowedBy.tumbling: a window is at least 1 ms long"),
-        ("session: 1s, grace: -1s", "windowedBy.grace: `-1s` is no length of time"),
+        ("session: 1s, grace: -1s", "windowedBy.grace: `-1s` is not a duration"),
         (
             "hopping: {size: 1s, advance: 1m}",
             "windowedBy.hopping: windows of 1000 ms advance by 1 to 1000 ms",

@@ -172,7 +172,7 @@ impl Run {
         run.index(&mut keys, &|| false).map_err(text)?;
         while let Some(compacted) = run.next_group(&keys, &|| false).map_err(text)? {
             if !self.log.take_compacted(&compacted).map_err(text)? {
-                return Err("a compacted segment is refused".into());
+                return Err("a compacted segment is rejected".into());
             }
             self.report.compactions += 1;
         }

@@ -16,7 +16,7 @@ fn a_partition_is_led_again_when_all_its_replicas_have_forgotten_their_registrat
                 world.come_back(broker, -1, directory.0[0]);
             }
             let leader = world.at("t").leader;
-            assert!(leader >= 0, "{order:?} at once: {at_once}");
+            assert!(leader >= 0, "{order:?} concurrently: {at_once}");
             world.set_isr("t", &[0, 1, 2]).unwrap();
             assert_eq!(world.roles("t"), (leader, vec![0, 1, 2], vec![]));
         }

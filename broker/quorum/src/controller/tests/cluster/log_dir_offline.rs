@@ -23,7 +23,7 @@ impl World {
 fn a_broker_that_cannot_write_leaves_at_once_and_joins_when_it_can() {
     let mut world = world_with(3, &[0, 1, 2], 2);
     let epoch = world.at("t").leader_epoch;
-    assert!(!world.says(0, false).is_fenced, "it goes on serving what it has");
+    assert!(!world.says(0, false).is_fenced, "it keeps serving its remaining replicas");
     assert_eq!(world.roles("t"), (1, vec![1, 2], vec![]));
     assert_eq!(world.at("t").leader_epoch, epoch + 1);
     assert_eq!(world.set_isr("t", &[1, 2, 0]), Err(IsrError::Ineligible(0)));

@@ -41,7 +41,7 @@ fn an_eligible_replica_that_is_up_leads_when_the_last_in_sync_registers() {
 fn an_eligible_replica_leads_when_it_is_up_before_the_last_in_sync() {
     let mut world = without_power();
     world.register_whole(0);
-    assert_eq!(world.roles("t"), (0, vec![0], vec![1]), "nobody else is up");
+    assert_eq!(world.roles("t"), (0, vec![0], vec![1]), "no other broker is up");
     world.heartbeat(2, false);
     assert_eq!(world.roles("t").0, 0, "2 may lack records");
     world.heartbeat(1, false);

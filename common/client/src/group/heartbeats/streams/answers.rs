@@ -17,7 +17,7 @@ const METADATA_DELAY: Duration = Duration::from_secs(3);
 /// Whether an error ends the membership. `is_expired`: the coordinator has not answered for the session timeout.
 pub(super) fn after_error(error: ClientError, is_joining: bool, is_expired: bool) -> Option<End> {
     if let ClientError::Call(CallError::UnsupportedApi { .. }) = error {
-        let message = Some("The group's coordinator does not know streams groups.".to_owned());
+        let message = Some("The group's coordinator does not support streams groups.".to_owned());
         return Some(End::Refused(
             ApiError { code: ErrorCode::UNSUPPORTED_VERSION, message }.into(),
         ));

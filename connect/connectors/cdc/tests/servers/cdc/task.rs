@@ -115,7 +115,7 @@ impl Task {
     }
 
     pub(crate) fn fails_with(&mut self, words: &str) {
-        let error = self.next().expect_err("the task goes on");
+        let error = self.next().expect_err("the task must fail");
         assert!(!error.is_retriable() && error.to_string().contains(words), "{error}");
     }
 }

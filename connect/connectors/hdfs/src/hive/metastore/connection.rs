@@ -40,7 +40,7 @@ impl Connection {
         let (request, mut causes) = (thrift::call(method, &arguments), Vec::new());
         for server in self.servers.clone() {
             let refused = |why: &str| {
-                Failure::Passing(format!("the metastore {server} refuses {method}: {why}"))
+                Failure::Passing(format!("the metastore {server} rejected {method}: {why}"))
             };
             let reply = tokio::time::timeout(DEADLINE, self.exchange(&server, &request)).await;
             match reply

@@ -19,11 +19,11 @@ pub(in crate::hive) enum Reply {
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(in crate::hive) enum ReadError {
-    #[error("its answer is not complete")]
+    #[error("its response is incomplete")]
     Incomplete,
-    #[error("its answer is not in Thrift's binary protocol")]
+    #[error("its response is not in Thrift's binary protocol")]
     NotThrift,
-    #[error("its answer is too large or too deeply nested")]
+    #[error("its response is too large or too deeply nested")]
     TooLarge,
 }
 

@@ -36,7 +36,7 @@ fn each_record_is_in_exactly_one_file() {
         fenced += world.fenced;
         refused += world.refused;
     }
-    assert!(fenced > 100 && refused > 10, "{fenced} tasks were fenced, {refused} refused a topic");
+    assert!(fenced > 100 && refused > 10, "{fenced} tasks were fenced, {refused} rejected a topic");
 }
 
 #[test]

@@ -148,7 +148,7 @@ impl World {
                 return if self.refused > refused {
                     Ok(())
                 } else {
-                    Err("fenced by nobody".into())
+                    Err("fenced without a competing task".into())
                 };
             };
             if task.steps().is_none() && task.safe_offset() == Some(self.end) {

@@ -37,7 +37,7 @@ impl Reader<'_> {
                 let text = (code & 1 == 1).then(|| Str::from_utf8(bytes.clone()).ok()).flatten();
                 text.map_or(Value::Bytes(bytes), Value::String)
             }
-            _ => return Err(malformed(&format!("{code:#04x} is the code of no type"))),
+            _ => return Err(malformed(&format!("{code:#04x} is not a known type code"))),
         })
     }
 }

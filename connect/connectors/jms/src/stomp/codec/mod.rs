@@ -25,7 +25,7 @@ pub(crate) struct Codec {
 }
 
 fn malformed(why: &str) -> Failure {
-    Failure::Passing(format!("the broker's answer is not STOMP 1.2: {why}"))
+    Failure::Passing(format!("the broker's response is not STOMP 1.2: {why}"))
 }
 
 impl Codec {
@@ -70,7 +70,7 @@ impl Codec {
     fn take_body(&mut self, buffer: &mut BytesMut) -> Result<Option<Bytes>, Failure> {
         let length = match self.frame.header(CONTENT_LENGTH) {
             Some(text) => {
-                Some(text.trim().parse().map_err(|_| malformed("a length is no number"))?)
+                Some(text.trim().parse().map_err(|_| malformed("a length is not a number"))?)
             }
             None => self.find(buffer, 0),
         };

@@ -29,7 +29,7 @@ fn what_is_malformed_or_too_large_is_refused() {
     for (text, expected) in [
         ("HTTP/1.1 400\r\n", "no command"),
         ("MESSAGE\na\n", "no colon"),
-        ("MESSAGE\ncontent-length:-1\n\n", "no number"),
+        ("MESSAGE\ncontent-length:-1\n\n", "not a number"),
         ("MESSAGE\ncontent-length:1\n\nab\0", "longer than"),
         ("MESSAGE\ncontent-length:99999999999\n\n", "more than 67108864 bytes"),
         (&many, "more than 10000 headers"),

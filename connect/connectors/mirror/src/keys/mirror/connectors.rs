@@ -7,8 +7,9 @@ use super::{LOCAL_CONFIGS, common, excluded, of_topics, own_class};
 use crate::keys::{clients, def_of, key, one_of, periodic, provenance, replication_factor};
 
 pub(crate) fn source() -> ConfigDef {
-    let defaults = "With source, a copy also gets the configs that its original has from its brokers; with target only those without which it would delete more.";
-    let lag = "About so many offsets at most may lie between two offset syncs.";
+    let defaults = "With source, a copy also gets the configs that the source topic inherits from its brokers; \
+     with target, only those needed to retain as much data.";
+    let lag = "The approximate maximum number of offsets between two offset syncs.";
     let keys = def_of([
         replication_factor("replication.factor", "the copies"),
         own_class("config.property.filter.class"),
@@ -18,13 +19,13 @@ pub(crate) fn source() -> ConfigDef {
             "heartbeats.replication.enabled",
             Boolean,
             "true",
-            "Copy topics of heartbeats, whatever the key topics says.",
+            "Copy heartbeat topics, even if topics does not match them.",
         ),
         key(
             "emit.offset-syncs.enabled",
             Boolean,
             "true",
-            "Write where the copies of records are. Checkpoints need that.",
+            "Write offset syncs, which map source offsets to target offsets. Checkpoints need them.",
         ),
         key("offset.lag.max", Long, "100", lag).check(Validator::at_least(0)),
         replication_factor("offset-syncs.topic.replication.factor", "the topic of offset syncs"),
@@ -37,7 +38,7 @@ pub(crate) fn source() -> ConfigDef {
             "sync.topic.acls",
             true,
             "600",
-            "Copy the topics' ACLs, without the right to write.",
+            "Copy the topics' ACLs, except write permissions.",
         ))
         .extend(excluded(
             "config.properties",

@@ -25,7 +25,8 @@ impl Partition {
             ),
             (
                 "mirror_source_losses",
-                "How often the task has found a source partition deleted before its copy, truncated or made anew",
+                "Times that the task found a source partition deleted before it was copied, \
+                 truncated or recreated",
                 Some(self.losses.into()),
             ),
         ];

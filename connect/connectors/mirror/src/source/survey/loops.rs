@@ -32,7 +32,8 @@ impl Survey {
         }
         for topic in topics.extract_if(.., |topic| may_loop(topic) && opposite.has_topic(topic)) {
             notes.push(format!(
-                "{topic} is not copied, because {} says that it is copied in the other direction: set {PROVENANCE}=true in both",
+                "{topic} is not copied, because {} indicates that it is copied in the other \
+                 direction: set {PROVENANCE}=true in both",
                 opposite.topic()
             ));
         }

@@ -28,11 +28,11 @@ async fn what_the_source_has_lost_is_reported_and_what_it_has_is_copied() {
     // Each new topic has more records than the last one, so the old offset exists in it.
     make_anew(&east, 5..15).await;
     until_numbers(&west.client, "east.orders", 0..15).await;
-    west.until_status_has(NAME, "made anew; the old one was copied up to the offset 5").await;
+    west.until_status_has(NAME, "recreated; the old one was copied up to the offset 5").await;
     west.until_gauge("source_losses", |losses| losses == 1.0).await;
     west.while_stopped(NAME, make_anew(&east, 15..30)).await;
     until_numbers(&west.client, "east.orders", 0..30).await;
-    west.until_status_has(NAME, "made anew; the old one was copied up to the offset 10").await;
+    west.until_status_has(NAME, "recreated; the old one was copied up to the offset 10").await;
 
     let east = client_of(&broker.bootstrap());
     let lose = async |numbers, before| {
@@ -56,13 +56,13 @@ async fn what_the_source_has_lost_is_reported_and_what_it_has_is_copied() {
     })
     .await;
     until_numbers(&west.client, "east.orders", (0..30).chain(35..40).chain(35..40)).await;
-    west.until_status_has(NAME, "read up to 100, and goes on at 20").await;
+    west.until_status_has(NAME, "read up to 100, and resumes at 20").await;
 
     west.while_stopped(NAME, async {
         west.put(&config("consumer.auto.offset.reset=none")).await.unwrap();
         lose(40..50, 30).await;
     })
     .await;
-    west.until_status_has(NAME, "To go on, set the connector's offset").await;
+    west.until_status_has(NAME, "To continue, set the connector's offset").await;
     west.stop().await;
 }

@@ -64,7 +64,7 @@ async fn acls_are_copied_without_the_right_to_write_and_logins_stay_secret() {
     std::fs::write(west.files.path().join("east.pem"), trusted).unwrap();
     config.insert("source.cluster.ssl.truststore.location".into(), "../east.pem".into());
     let refusal = west.put(&config).await.unwrap_err().to_string();
-    assert!(refusal.contains("outside the worker's folder"), "{refusal}");
+    assert!(refusal.contains("outside the worker's files directory"), "{refusal}");
     config.insert("source.cluster.ssl.truststore.location".into(), "east.pem".into());
     let mut answers = west.put(&config).await.unwrap();
     until_numbers(&admin_of(&target), "east.orders", 0..3).await;

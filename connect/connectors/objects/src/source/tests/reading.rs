@@ -54,7 +54,7 @@ async fn a_task_waits_for_the_file_of_the_keys() {
     let more = [("store.kafka.keys", "true"), ("keys.format.class", "JsonFormat")];
     let mut task = test.task(&more);
     test.read(&mut task, |task| task.note().is_some()).await;
-    assert_eq!(task.note().unwrap(), "the folder topics/ has no file for this task");
+    assert_eq!(task.note().unwrap(), "the directory topics/ has no file for this task");
     test.put("t/p/t+0+0.json", "1").await;
     test.read(&mut task, S3SourceTask::is_waiting_for_source).await;
     assert!(

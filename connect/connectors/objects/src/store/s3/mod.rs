@@ -35,7 +35,7 @@ pub(super) fn keys() -> Vec<ConfigKey> {
         ConfigKey::optional(KMS_KEY, Text).check(token.clone()).doc(Low, "The key for aws:kms."),
         ConfigKey::optional(CUSTOMER_KEY, Password)
             .check(token)
-            .doc(Low, "A key of your own for AES256, in Base64."),
+            .doc(Low, "A customer-provided key for AES256, in Base64."),
     ]);
     keys
 }
@@ -76,7 +76,7 @@ fn endpoint(parsed: &Parsed) -> Result<Option<String>, ConfigProblem> {
 }
 
 pub(super) fn open(parsed: &Parsed, connections: Connections) -> Result<AmazonS3, ConnectError> {
-    let failed = |error| ConnectError::fatal(failure("make a client of S3", &error).to_string());
+    let failed = |error| ConnectError::fatal(failure("create an S3 client", &error).to_string());
     let options = [
         ("aws_bucket", given(parsed, BUCKET).map(str::to_owned)),
         ("aws_region", given(parsed, REGION).map(str::to_ascii_lowercase)),
