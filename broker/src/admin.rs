@@ -1,4 +1,5 @@
-//! The admin port: probes, metrics, and what an operator asks ([`crate::safety`]). Only the last needs a login.
+//! The admin port: probes, metrics and operator endpoints ([`crate::safety`]). Only the latter
+//! require authentication.
 //!
 //! | path | 200 means |
 //! |---|---|
@@ -23,12 +24,11 @@ use crate::metrics::Metrics;
 use crate::partition::reports;
 use crate::safety;
 
-/// How long a client may take to send a request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long `/metrics` waits for what is read off the broker's state.
+/// Timeout for collecting the metrics derived from broker state.
 const READ_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// What the broker has got through of its start.
+/// The broker's startup progress.
 #[derive(Debug, Default)]
 pub(crate) struct Readiness {
     broker: OnceLock<Weak<Broker>>,
@@ -67,7 +67,7 @@ impl Readiness {
     }
 }
 
-/// Serves the admin port until `shutdown`, at most so many `connections` at once.
+/// Serves the admin port until `shutdown`, with at most `connections` concurrent connections.
 pub(crate) async fn serve(
     listener: TcpListener,
     connections: usize,
@@ -103,7 +103,7 @@ async fn encode_metrics(
     const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
     if let Some(broker) = readiness.broker() {
         let read = tokio::task::spawn_blocking(move || read_state(&broker));
-        // Where a disk does not answer, the other metrics are needed all the more.
+        // A hung disk must not block the other metrics.
         tokio::time::timeout(READ_TIMEOUT, read).await.ok();
     }
     match metrics.encode() {

@@ -1,4 +1,4 @@
-//! How a broker is started.
+//! Broker startup configuration.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -8,28 +8,29 @@ use quorum::controller::Entropy;
 
 use crate::entropy::SystemEntropy;
 
-/// What the command line, a pod or a test gives to [`crate::Broker::start`].
+/// The arguments of [`crate::Broker::start`].
 #[derive(Clone)]
 pub struct BrokerConfig {
     /// This broker's id in the cluster, from 0.
     pub node_id: i32,
-    /// The cluster that the data folder must belong to; `None` takes the folder's own, or makes one up.
+    /// The expected cluster id. `None` uses the data directory's id or generates one.
     pub cluster_id: Option<String>,
-    /// Where Kafka clients connect; port 0 takes a free one. Where the properties name listeners, this and `advertised` are the addresses
-    /// of the inter-broker listener (of the controller listener on a node that is a controller alone), whatever the properties say of it.
+    /// The bind address for clients. Port 0 picks a free port. If the properties define listeners,
+    /// this and `advertised` override the inter-broker listener, or the controller listener on a
+    /// dedicated controller.
     pub listen: SocketAddr,
-    /// Host and port that clients are told; `None` tells the address listened on.
+    /// The advertised host and port. Defaults to the bind address.
     pub advertised: Option<(String, u16)>,
-    /// Where probes and metrics are served; `None` serves none.
+    /// The bind address for probes and metrics. `None` disables them.
     pub admin_listen: Option<SocketAddr>,
-    /// Logs and metadata. Made if missing.
+    /// The directory for logs and metadata. Created if missing.
     pub data_dir: PathBuf,
     /// Kafka's broker config keys and values, as in `server.properties`.
     pub properties: BTreeMap<String, String>,
 }
 
 impl BrokerConfig {
-    /// A broker on a free port of 127.0.0.1, with everything else as shipped.
+    /// Returns a default configuration that listens on a free port of 127.0.0.1.
     pub fn local(data_dir: impl Into<PathBuf>) -> Self {
         let any_port = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
         Self {
@@ -43,12 +44,12 @@ impl BrokerConfig {
         }
     }
 
-    /// An id for a new cluster: 22 characters, different each time.
+    /// Generates a random 22-character cluster id.
     pub fn new_cluster_id() -> String {
         SystemEntropy.uuid().to_string()
     }
 
-    /// The same with one more property.
+    /// Sets a property.
     #[must_use]
     pub fn with(mut self, key: &str, value: &str) -> Self {
         self.properties.insert(key.to_owned(), value.to_owned());
@@ -57,7 +58,7 @@ impl BrokerConfig {
 }
 
 impl std::fmt::Debug for BrokerConfig {
-    /// The values of the properties may be passwords.
+    /// Omits property values, which may be passwords.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("BrokerConfig")
             .field("node_id", &self.node_id)

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
-/// The epoch under which this process is registered: -1 until it is.
+/// This process's broker epoch, or -1 before registration.
 #[derive(Debug)]
 pub(crate) struct BrokerEpoch(AtomicI64);
 
@@ -16,7 +16,6 @@ impl BrokerEpoch {
         self.0.load(Ordering::Acquire)
     }
 
-    /// Registered, or registered anew.
     pub(crate) fn set(&self, epoch: i64) {
         self.0.store(epoch, Ordering::Release);
     }

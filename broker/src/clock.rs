@@ -2,15 +2,14 @@
 
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
-/// Time comes in here, so that the simulation can bring its own.
+/// A time source that simulations can replace.
 pub(crate) trait Clock: Send + Sync + std::fmt::Debug {
-    /// Milliseconds since 1970; may jump.
+    /// Returns Unix time in milliseconds. May jump.
     fn now_ms(&self) -> i64;
-    /// Milliseconds since some fixed moment; never goes back. For timeouts.
+    /// Returns monotonic time in milliseconds, for timeouts.
     fn monotonic_ms(&self) -> u64;
 }
 
-/// The machine's clocks.
 #[derive(Debug)]
 pub(crate) struct SystemClock(Instant);
 

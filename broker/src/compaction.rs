@@ -1,4 +1,4 @@
-//! Lets the partitions be compacted, one at a time, as long as any has enough new records.
+//! The log cleaner task, which compacts dirty partitions one at a time.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,7 +8,6 @@ use tokio_util::sync::CancellationToken;
 use crate::housekeeping::Maintenance;
 use crate::partition::Compactor;
 
-/// Runs until `shutdown`.
 pub(crate) async fn run(logs: Arc<Maintenance>, shutdown: CancellationToken) {
     if !logs.configs.static_bool("log.cleaner.enable") {
         return;

@@ -1,4 +1,4 @@
-//! What every handler may use.
+//! State shared by all request handlers.
 
 use std::sync::Arc;
 
@@ -21,11 +21,11 @@ use crate::safety::Safety;
 use crate::session::Identity;
 use crate::transactions::TransactionCoordinator;
 
-/// A broker's parts. Handlers share it; each part locks for itself, and none is held while another is taken.
+/// A broker's components, shared by handlers. Each has a separate lock, and locks are never nested.
 #[derive(Debug)]
 pub struct Broker {
     pub(crate) cluster: Arc<Cluster>,
-    /// Kafka's configs as they hold for this broker and its topics.
+    /// The effective broker and topic configs.
     pub(crate) configs: Arc<Configs>,
     pub(crate) authorization: Arc<Authorization>,
     pub(crate) image: Arc<ImageCell>,
@@ -39,21 +39,22 @@ pub struct Broker {
     pub(crate) transactions: TransactionCoordinator,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) metrics: Arc<Metrics>,
-    /// What followers fetch from here.
+    /// Followers' fetch sessions.
     pub(crate) sessions: Sessions,
-    /// What clients have used of their quotas.
+    /// Client quota usage.
     pub(crate) usage: Arc<Usage>,
     /// Consumers are sent to replicas in their rack (KIP-392).
     pub(crate) reads_near: bool,
 }
 
 impl Broker {
-    /// The metadata as of now. A handler takes it once, so that it sees one state throughout.
+    /// Returns the current image. A handler calls this once, for a consistent view.
     pub(crate) fn image(&self) -> Arc<MetadataImage> {
         self.image.load()
     }
 
-    /// Whether this node is a broker to a client. It is a controller on its controller listeners, and if it has no other role.
+    /// Returns whether this node acts as a broker for the client, which it does not on controller
+    /// listeners or as a dedicated controller.
     pub(crate) fn is_broker_to(&self, identity: &Identity) -> bool {
         self.cluster.roles.broker && !self.listeners.is_controller(&identity.listener)
     }

@@ -1,20 +1,20 @@
-//! How many files and sockets the process may have open, and how many of them are for the logs.
+//! The file descriptor budget.
 
 use rustix::process::{Resource, getrlimit, setrlimit};
 
-/// Part of the limit that logs may take; the rest is for clients' sockets, other brokers' and what is opened for a moment.
+/// Logs may use `1 / LOGS_PART` of the limit. The rest is for sockets and short-lived files.
 const LOGS_PART: u64 = 4;
-/// So many log files at most, whatever the limit: each open one costs memory, opening one anew costs microseconds.
+/// Maximum open log files. Each costs memory, while reopening one takes microseconds.
 const MAX_LOG_FILES: u64 = 16_384;
-/// So many at least: the partitions' that are written to just now stay open in any case.
+/// Minimum open log files. Files that are being written stay open regardless.
 const MIN_LOG_FILES: u64 = 32;
-/// Part of the limit that connections of the admin port may take, and how many they are at least and at most. Probes, a
-/// scraper and the operator need a few.
+/// The admin port's fraction of the limit, and its bounds. Probes, scrapers and the operator need
+/// only a few connections.
 const ADMIN_PART: u64 = 16;
 const MIN_ADMIN_CONNECTIONS: u64 = 8;
 const MAX_ADMIN_CONNECTIONS: u64 = 256;
 
-/// Each client has a socket; the soft limit of 1,024, which many systems set, is soon reached. Returns the limit that holds.
+/// Raises the soft limit, since clients soon exhaust the common 1,024. Returns the effective limit.
 pub(crate) fn raise_limit() -> u64 {
     let limit = getrlimit(Resource::Nofile);
     if limit.current != limit.maximum {
@@ -27,12 +27,12 @@ pub(crate) fn raise_limit() -> u64 {
     limit.current.unwrap_or(u64::MAX)
 }
 
-/// Log files that are kept open under a limit of so many descriptors.
+/// Returns how many log files to keep open under `limit`.
 pub(crate) fn log_files(limit: u64) -> usize {
     (limit / LOGS_PART).clamp(MIN_LOG_FILES, MAX_LOG_FILES) as usize
 }
 
-/// Connections that the admin port has open at once under a limit of so many descriptors.
+/// Returns the maximum concurrent admin connections under `limit`.
 pub(crate) fn admin_connections(limit: u64) -> usize {
     (limit / ADMIN_PART).clamp(MIN_ADMIN_CONNECTIONS, MAX_ADMIN_CONNECTIONS) as usize
 }

@@ -1,8 +1,7 @@
-//! The machine's randomness.
+//! System randomness.
 
 use quorum::controller::Entropy;
 
-/// Random bytes for ids.
 #[derive(Debug)]
 pub(crate) struct SystemEntropy;
 

@@ -6,7 +6,7 @@ pub(crate) mod entries;
 /// Begins a session.
 pub(crate) const FIRST_EPOCH: i32 = 0;
 
-/// Counts from 1 on again after the largest number.
+/// Increments, wrapping around to 1.
 pub(crate) fn following(number: i32) -> i32 {
     number.checked_add(1).unwrap_or(1)
 }

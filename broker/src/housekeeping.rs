@@ -1,4 +1,4 @@
-//! What runs by the clock: retention, expiry of producers, checkpoints, averages of traffic.
+//! Periodic tasks: retention, producer expiry, checkpoints and traffic averages.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,9 +13,9 @@ use crate::metrics::Metrics;
 use crate::partition::Partitions;
 use crate::traffic::SAMPLE_INTERVAL;
 
-/// Where `log.flush.scheduler.interval.ms` says nothing.
+/// Default for `log.flush.scheduler.interval.ms`.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
-/// No broker runs for so long.
+/// Effectively infinite.
 const NEVER: Duration = Duration::from_secs(u32::MAX as u64);
 
 /// The services that housekeeping and compaction use.
@@ -27,7 +27,6 @@ pub(crate) struct Maintenance {
     pub(crate) metrics: Arc<Metrics>,
 }
 
-/// Runs until `shutdown`.
 pub(crate) async fn run(logs: Arc<Maintenance>, shutdown: CancellationToken) {
     let every = |key: &str| match u64::try_from(logs.configs.static_long(key)) {
         Ok(period_ms @ 1..) => ticks(Duration::from_millis(period_ms)),
@@ -48,7 +47,7 @@ pub(crate) async fn run(logs: Arc<Maintenance>, shutdown: CancellationToken) {
             () = shutdown.cancelled() => return,
         };
         let logs = Arc::clone(&logs);
-        // Most read and remove files, and all look at every partition: not on a worker thread.
+        // These tasks scan all partitions and mostly do file I/O, so use a blocking thread.
         let done = tokio::task::spawn_blocking(move || work.run(&logs)).await;
         if let Err(error) = done {
             tracing::error!(%error, "housekeeping failed; will retry");
@@ -56,7 +55,7 @@ pub(crate) async fn run(logs: Arc<Maintenance>, shutdown: CancellationToken) {
     }
 }
 
-/// How often it is looked whether a topic's `flush.ms` is over.
+/// Returns the interval for checking topics' `flush.ms`.
 fn flush_interval(configs: &Configs) -> Duration {
     let key = "log.flush.scheduler.interval.ms";
     match u64::try_from(configs.static_long(key)) {
@@ -66,7 +65,7 @@ fn flush_interval(configs: &Configs) -> Duration {
 }
 
 fn ticks(period: Duration) -> Interval {
-    // Not at once: clients are served already, and may have written what is old by its timestamps.
+    // Delay the first run, since clients may already have written records with old timestamps.
     let mut ticks = interval_at(Instant::now() + period, period);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     ticks

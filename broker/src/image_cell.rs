@@ -12,9 +12,9 @@ use tokio::sync::futures::Notified;
 #[derive(Debug, Default)]
 pub(crate) struct ImageCell {
     image: RwLock<Arc<MetadataImage>>,
-    /// Whether this broker's partitions are as the image says.
+    /// Whether the image has been applied to the local partitions.
     opened: AtomicBool,
-    /// Whether a user or a client id has a quota: every request asks, and takes no lock for that.
+    /// Whether any user or client quota exists. Every request reads this without locking.
     has_client_quotas: AtomicBool,
     published: Notify,
 }
@@ -28,7 +28,7 @@ impl ImageCell {
         self.has_client_quotas.load(Ordering::Relaxed)
     }
 
-    /// Shows an image. `opened`: this broker's partitions are as it says.
+    /// Publishes an image. `opened` is whether it has been applied to the local partitions.
     pub(crate) fn publish(&self, image: Arc<MetadataImage>, opened: bool) {
         let has_client_quotas = image.quotas().all().has_any_for_clients();
         self.has_client_quotas.store(has_client_quotas, Ordering::Relaxed);
@@ -37,12 +37,11 @@ impl ImageCell {
         self.published.notify_waiters();
     }
 
-    /// Over when an image is published after this call.
+    /// Completes when the next image is published.
     pub(crate) fn published(&self) -> Notified<'_> {
         self.published.notified()
     }
 
-    /// Waits for an image.
     pub(crate) async fn wait_for(&self, fits: impl Fn(&MetadataImage) -> bool) {
         loop {
             let published = self.published();
@@ -53,7 +52,7 @@ impl ImageCell {
         }
     }
 
-    /// Waits for an image, and for this broker's partitions to be as it says.
+    /// Waits for a matching image that has been applied to the local partitions.
     pub(crate) async fn wait_for_opened(&self, fits: impl Fn(&MetadataImage) -> bool) {
         let opened = |image: &MetadataImage| self.opened.load(Ordering::Acquire) && fits(image);
         self.wait_for(opened).await;

@@ -1,4 +1,4 @@
-//! The topics that the cluster keeps for itself, as Apache Kafka names them.
+//! Kafka's internal topics.
 //! [`slots`]: which partitions of one this broker leads, and the coordinator of each. [`load`]: reads its records.
 //! [`log`]: the partitions of one, as its coordinators need them.
 

@@ -1,43 +1,44 @@
 //! The broker: a listener for Kafka's protocol over partitions, groups and the cluster's metadata.
 //!
-//! A record goes one way: [`listener`] → [`connection`] (frame) → [`dispatch`] → `api` → [`partition`] → `storage`, and back
-//! as segments that the connection writes.
+//! A record flows through [`listener`] → [`connection`] (frame) → [`dispatch`] → `api` →
+//! [`partition`] → `storage`, and back as segments that the connection writes.
 //!
-//! | module | what |
+//! | module | purpose |
 //! |---|---|
-//! | [`start`] | [`Broker::start`]: opens the ports and the data folder, and puts the parts together |
-//! | [`broker_config`] | [`BrokerConfig`]: what it is started with |
+//! | [`start`] | [`Broker::start`]: opens the ports and data directory and assembles the broker |
+//! | [`broker_config`] | [`BrokerConfig`]: startup configuration |
 //! | [`config`] | Kafka's broker and topic configs: types, defaults, validation |
-//! | [`context`] | what every handler may use |
+//! | [`context`] | state shared by handlers |
 //! | [`roles`], [`voters`] | this node's roles and the configured voters |
 //! | [`session`], [`fetch_sessions`] | state of a connection and of incremental fetches |
-//! | [`image_cell`], [`broker_epoch`], [`clock`] | the metadata, the registration and the time as of now |
+//! | [`image_cell`], [`broker_epoch`], [`clock`] | current metadata, broker epoch and time |
 //! | [`listener`], [`connection`] | sockets, frames, pipelining, writing |
-//! | [`dispatch`] | the table of APIs; which request goes where |
-//! | [`authorization`] | whether a request may be handled; the audit log |
-//! | [`login`] | SASL: who a client is, before anything is dispatched |
-//! | `api` | one file an API |
+//! | [`dispatch`] | the API table and request routing |
+//! | [`authorization`] | request authorization and the audit log |
+//! | [`login`] | SASL authentication |
+//! | `api` | one handler per API |
 //! | [`partition`] | partitions: decisions without I/O, and the log under them |
 //! | [`peers`] | requests to other brokers |
 //! | [`replication`] | fetching from leaders, in-sync replicas |
-//! | [`throttle`] | how fast replicas that are not in sync are filled |
+//! | [`throttle`] | replication throttling |
 //! | [`group`] | the group coordinator: a state machine, and its log |
 //! | [`transactions`] | the transaction coordinator, likewise |
-//! | [`cluster`] | this broker as one of a cluster: quorum, registration, what goes to the active controller |
+//! | [`cluster`] | quorum, registration and controller requests |
 //! | [`producer_ids`] | ids for idempotent producers |
 //! | [`traffic`] | bytes in and out of each partition, as averages |
 //! | [`compaction`] | compacts the logs of compacted topics, one at a time |
-//! | [`housekeeping`] | retention, expiry, checkpoints by the clock |
-//! | [`safety`] | what an operator asks before it touches brokers |
-//! | [`admin`], [`metrics`] | probes and figures |
+//! | [`housekeeping`] | periodic retention, expiry and checkpoints |
+//! | [`safety`] | safety checks for the operator |
+//! | [`admin`], [`metrics`] | probes and metrics |
 //!
-//! Top-level modules depend in one direction. Only `api`, `dispatch`, `admin` and `start` use [`Broker`]; a service sends a
-//! request to its own node through `cluster::Loopback`.
+//! Top-level modules depend in one direction. Only `api`, `dispatch`, `admin` and `start` use
+//! [`Broker`]; a service sends a request to its own node through `cluster::Loopback`.
 //!
-//! It must not know Kubernetes, YAML, or who its clients are.
+//! This crate must not depend on Kubernetes, YAML or particular clients.
 //!
-//! Invariants: nothing is acknowledged before it is as durable as was asked for; a bad request costs its own connection at
-//! most; handlers take one metadata image and see one state throughout; decisions take time as a parameter.
+//! Invariants: a write is acknowledged only at the requested durability. A bad request affects at
+//! most its connection. Each handler uses a single metadata image. State machines take time as a
+//! parameter.
 
 mod admin;
 mod api;

@@ -1,13 +1,13 @@
-//! The listeners: which there are, and how their connections are accepted.
+//! Listener configuration and connection acceptance.
 //!
-//! | module | what |
+//! | module | purpose |
 //! |---|---|
-//! | [`syntax`], [`layout`], [`checks`] | Kafka's keys: their values, what they ask for, and what is refused |
+//! | [`syntax`], [`layout`], [`checks`] | parsing and validation of listener configs |
 //! | [`opening`], [`socket`] | opens the sockets at the start |
 //! | [`listeners`] | the listeners that are open, and where their clients find other brokers |
 //! | [`accept`] | accepts connections and gives each a task |
 //! | [`serving`] | that task: the TLS handshake, then [`crate::connection`] |
-//! | [`limits`], [`addresses`], [`slots`] | how many connections there may be |
+//! | [`limits`], [`addresses`], [`slots`] | connection limits |
 
 mod accept;
 mod addresses;

@@ -17,7 +17,7 @@ use connection::ConnectionMetrics;
 use quotas::QuotaMetrics;
 use state::StateMetrics;
 
-/// Highest API key whose requests are counted on their own.
+/// Highest API key with a separate request counter.
 const MAX_API_KEY: i16 = 127;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -25,7 +25,7 @@ pub(crate) struct ApiLabels {
     pub(crate) api: &'static str,
 }
 
-/// Bounded: few APIs answer by partition, and Kafka has some 130 codes.
+/// Cardinality is bounded: few APIs have per-partition errors, and Kafka has about 130 codes.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct ErrorLabels {
     api: &'static str,
@@ -39,7 +39,6 @@ struct LoginLabels {
     result: &'static str,
 }
 
-/// The broker's metrics.
 #[derive(Debug)]
 pub(crate) struct Metrics {
     registry: Registry,
@@ -62,17 +61,17 @@ pub(crate) struct Metrics {
     pub(crate) offline_log_dirs: Gauge<i64, AtomicI64>,
     /// Partitions led here that have fewer in-sync replicas than replicas.
     pub(crate) under_replicated: Gauge<i64, AtomicI64>,
-    /// Bytes sent to, and taken as, replicas that a replication throttle limits.
+    /// Throttled replication bytes sent and received.
     pub(crate) throttled_bytes_out: Counter<u64, AtomicU64>,
     pub(crate) throttled_bytes_in: Counter<u64, AtomicU64>,
-    /// Bytes sent to, and taken as, replicas that a reassignment adds, until they are in sync.
+    /// Bytes sent and received for reassigned replicas until they are in sync.
     pub(crate) reassignment_bytes_out: Counter<u64, AtomicU64>,
     pub(crate) reassignment_bytes_in: Counter<u64, AtomicU64>,
-    /// Partitions whose compaction has failed, until it is tried again.
+    /// Partitions whose compaction failed and awaits a retry.
     pub(crate) uncompacted_partitions: Gauge<i64, AtomicI64>,
     /// Records of `__consumer_offsets` that a coordinator could not read and has skipped.
     pub(crate) skipped_group_records: Counter<u64, AtomicU64>,
-    /// Likewise of `__transaction_state`.
+    /// Skipped records of `__transaction_state`.
     pub(crate) skipped_transaction_records: Counter<u64, AtomicU64>,
     partition_errors: Family<ErrorLabels, Counter>,
     denials: Family<ApiLabels, Counter>,
@@ -216,18 +215,15 @@ impl Metrics {
         self.partition_errors.get_or_create(&labels).inc();
     }
 
-    /// Counts an operation that a client was denied.
     pub(crate) fn denial(&self, key: ApiKey) {
         self.denials.get_or_create(&ApiLabels { api: key.name() }).inc();
     }
 
-    /// Counts a SASL login.
     pub(crate) fn login(&self, listener: &str, mechanism: &'static str, result: &'static str) {
         let labels = LoginLabels { listener: listener.to_owned(), mechanism, result };
         self.logins.get_or_create(&labels).inc();
     }
 
-    /// Counts a request.
     pub(crate) fn request(&self, key: ApiKey) {
         let index = usize::try_from(i16::from(key)).unwrap_or(usize::MAX);
         if let Some(Some(counter)) = self.requests.get(index) {

@@ -1,17 +1,17 @@
-//! Requests from this broker to others: fetching as a follower, asking the controller.
+//! Requests to other nodes, such as follower fetches and controller calls.
 //!
-//! A peer has one connection a [`Channel`], made when it is first used and kept. A broker answers one connection's
-//! requests in order, so what may wait long (a fetch) has a channel of its own. Several requests may be in flight on each;
-//! an answer is found by its correlation id.
+//! Each peer has one lazily opened connection per [`Channel`]. Responses are ordered per
+//! connection, so slow requests such as fetches use separate channels. Requests are pipelined and
+//! matched by correlation id.
 //!
-//! | what goes wrong | what happens |
+//! | event | handling |
 //! |---|---|
 //! | no connection can be made | the call fails; the next one waits a backoff that doubles up to [`MAX_BACKOFF`] |
-//! | an answer does not come in time | the connection is closed: what is behind it would wait as well |
+//! | a response times out | the connection is closed, since later requests would stall too |
 //! | a frame is malformed or too long | the connection is closed |
-//! | the session of a login is near its end (KIP-368) | the next call makes a new connection; the old one ends with its last answer |
+//! | the SASL session nears expiry (KIP-368) | the next call reconnects, and the old connection drains |
 //! | the peer's address changes | its connections are dropped; the next call goes to the new one |
-//! | the metadata does not say yet that the peer has moved | the quorum's messages look for it elsewhere ([`quorum::places`]) |
+//! | the peer moved but the metadata is stale | quorum messages try other addresses ([`quorum::places`]) |
 
 mod addresses;
 mod channel;
@@ -40,19 +40,17 @@ use link::Link;
 /// Longest pause between attempts to connect.
 pub(crate) const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
-/// How peers are talked to.
 #[derive(Debug, Clone)]
 pub(crate) struct PeerSettings {
-    /// What this broker calls itself, in requests' headers.
+    /// The client id in request headers.
     pub(crate) client_id: Str,
-    /// Longest frame that is taken from a peer, in bytes.
+    /// Maximum response size in bytes.
     pub(crate) max_frame_bytes: usize,
-    /// Longest wait for a connection.
     pub(crate) connect_timeout: Duration,
     pub(crate) security: LinkSecurity,
 }
 
-/// The other brokers, as far as requests to them go. Shared by all who have something to ask.
+/// The shared pool of connections to other nodes.
 #[derive(Debug)]
 pub(crate) struct Peers {
     settings: PeerSettings,
@@ -70,8 +68,8 @@ struct Inner {
 }
 
 impl Inner {
-    /// Changes what is known of the nodes' addresses, and drops connections to nodes that have moved or left; requests in
-    /// flight on them end with [`PeerError::Closed`].
+    /// Updates node addresses and drops connections to nodes that moved or left. Their in-flight
+    /// requests fail with [`PeerError::Closed`].
     fn change_places(&mut self, change: impl FnOnce(&mut Places)) {
         let nodes = self.links.keys().map(|(node, _)| *node);
         let before: HashMap<i32, Option<Address>> =
@@ -90,29 +88,28 @@ impl Inner {
 }
 
 impl Peers {
-    /// Without any address: nobody can be called yet.
+    /// Creates a pool with no known addresses.
     pub(crate) fn new(settings: PeerSettings) -> Self {
         Self { settings, inner: Mutex::default() }
     }
 
-    /// Replaces what the metadata says of the nodes' addresses.
+    /// Replaces the addresses from the metadata.
     pub(crate) fn set_addresses(&self, nodes: impl IntoIterator<Item = (i32, String, u16)>) {
         let nodes = by_id(nodes);
         self.inner.lock().change_places(|places| places.register(nodes));
     }
 
-    /// Replaces what the configuration says: where to look for nodes that the metadata does not have, or not there.
+    /// Replaces the configured addresses, used when the metadata is missing or stale.
     pub(crate) fn set_configured(&self, nodes: impl IntoIterator<Item = (i32, String, u16)>) {
         let nodes = by_id(nodes);
         self.inner.lock().change_places(|places| places.configure(nodes));
     }
 
-    /// Where a node is.
     pub(crate) fn address(&self, node: i32) -> Option<(String, u16)> {
         self.inner.lock().places.likeliest(node).cloned()
     }
 
-    /// Another node says where this one is: that is tried when it is not where it is expected.
+    /// Records an address reported by another node, as a fallback.
     pub(crate) fn suggest(&self, node: i32, host: &str, port: u16) {
         let inner = &mut *self.inner.lock();
         let place = (host.to_owned(), port);
@@ -126,7 +123,7 @@ impl Peers {
         !self.inner.lock().places.is_announced(node, &(host.to_owned(), port))
     }
 
-    /// A node says where it is itself: the quorum's messages look for it there first.
+    /// Records a node's self-reported address, which quorum messages try first.
     pub(crate) fn announced(&self, node: i32, host: &str, port: u16) {
         let inner = &mut *self.inner.lock();
         let place = (host.to_owned(), port);
@@ -135,7 +132,7 @@ impl Peers {
         }
         let mut left = None;
         inner.change_places(|places| left = places.announce(node, place));
-        // The other channels do not go by what a node says.
+        // Other channels ignore self-reported addresses.
         let links = inner.links.iter();
         for (_, link) in links.filter(|((of, on), _)| *of == node && on.names_answering_node()) {
             link.reset_attempts();
@@ -145,12 +142,12 @@ impl Peers {
         }
     }
 
-    /// Where to look for a node first, if it is not sure that it is there.
+    /// Returns a node's most likely address, which may be unconfirmed.
     pub(crate) fn first_place(&self, node: i32) -> Option<(String, u16)> {
         self.inner.lock().places.all(node).into_iter().next()
     }
 
-    /// The node that was asked on this channel has answered itself, at this place.
+    /// Records that the expected node responded at `place`.
     pub(crate) fn found_at(&self, node: i32, channel: Channel, place: &Place) {
         let inner = &mut *self.inner.lock();
         if let Some(link) = inner.links.get(&(node, channel)) {
@@ -161,7 +158,7 @@ impl Peers {
         }
     }
 
-    /// Another node has answered at this place: the one that was asked on this channel is looked for elsewhere.
+    /// Records that a different node responded at `place`, so the channel tries another address.
     pub(crate) fn not_found_at(&self, node: i32, channel: Channel, place: &Place) {
         let inner = &mut *self.inner.lock();
         inner.places.failed(node, place);
@@ -170,10 +167,12 @@ impl Peers {
         }
     }
 
-    /// Sends a request and waits for its answer, at most `timeout` in all. `version` is the request's.
+    /// Sends a request and waits for its answer, at most `timeout` in all. `version` is the
+    /// request's.
     ///
     /// # Errors
-    /// [`PeerError`]. After [`PeerError::Closed`] and [`PeerError::TimedOut`] the peer may have executed it.
+    /// [`PeerError`]. After [`PeerError::Closed`] and [`PeerError::TimedOut`] the peer may have
+    /// executed it.
     pub(crate) async fn call<R: Request>(
         &self,
         node: i32,
@@ -186,7 +185,7 @@ impl Peers {
         answer.map(|(response, _)| response)
     }
 
-    /// As [`Peers::call`]; says also where the answer comes from, for [`Peers::found_at`] and
+    /// Like [`Peers::call`], but also returns the address for [`Peers::found_at`] and
     /// [`Peers::not_found_at`].
     ///
     /// # Errors
@@ -204,7 +203,8 @@ impl Peers {
         link.call(self, version, request, deadline).await
     }
 
-    /// Whether there has been a connection to the broker at the address under which it is registered.
+    /// Whether there has been a connection to the broker at the address under which it is
+    /// registered.
     pub(crate) fn has_reached(&self, node: i32) -> bool {
         let inner = self.inner.lock();
         let Some(registered) = inner.places.registered(node) else { return false };
@@ -219,7 +219,7 @@ impl Peers {
         Ok(Arc::clone(link.or_insert_with(|| Arc::new(Link::new(node, channel)))))
     }
 
-    /// Where the attempt with this number to connect looks for a node, from 0.
+    /// Returns the addresses to try on the zero-based connection `attempt`.
     fn places(&self, node: i32, channel: Channel, attempt: u32) -> Vec<Address> {
         let places = &self.inner.lock().places;
         match channel {

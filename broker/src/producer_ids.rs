@@ -1,4 +1,5 @@
-//! Ids for idempotent producers, from blocks that the controller gives to this broker (AllocateProducerIds, KIP-730).
+//! Ids for idempotent producers, from blocks that the controller gives to this broker
+//! (AllocateProducerIds, KIP-730).
 
 use std::ops::Range;
 use std::time::Duration;
@@ -15,21 +16,18 @@ use crate::cluster::to_controller::{self, NoController};
 /// How long a producer waits for its id when there is no active controller.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// No id can be given.
 #[derive(Debug, Error)]
 enum ProducerIdsError {
-    /// No answer.
     #[error(transparent)]
     NoController(#[from] NoController),
-    /// A refusal.
     #[error("the controller did not allocate producer ids: {0}")]
     Refused(&'static str),
-    /// The controller was asked for another producer while this one waited, and has given nothing.
+    /// A concurrent request for a block just failed.
     #[error("a recent allocation request to the controller failed")]
     JustFailed,
 }
 
-/// The ids that this broker may give.
+/// This broker's pool of producer ids.
 #[derive(Debug, Default)]
 pub(crate) struct ProducerIds {
     block: Mutex<Block>,
@@ -37,18 +35,18 @@ pub(crate) struct ProducerIds {
 
 #[derive(Debug, Default)]
 struct Block {
-    /// The rest of the block that was given last.
+    /// The unused part of the current block.
     ids: Range<i64>,
-    /// When the controller last gave none.
+    /// When an allocation last failed.
     failed_at: Option<Instant>,
 }
 
 impl ProducerIds {
-    /// An id that no producer was or will be given. Those who come together ask for one block, and get one answer.
+    /// Returns a unique producer id. Concurrent callers share one block request and its result.
     ///
     /// # Errors
-    /// COORDINATOR_LOAD_IN_PROGRESS, with which every producer asks again. After COORDINATOR_NOT_AVAILABLE one without a transactional id
-    /// would look for a coordinator that it does not have.
+    /// COORDINATOR_LOAD_IN_PROGRESS, which all producers retry. COORDINATOR_NOT_AVAILABLE would
+    /// make a non-transactional one look for a coordinator.
     pub(crate) async fn next(&self, cluster: &Cluster) -> Result<i64, ErrorCode> {
         self.take(allocate(cluster)).await.map_err(|error| {
             tracing::error!("cannot allocate producer ids: {error}");
@@ -98,7 +96,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn those_who_come_together_get_one_answer() {
+    async fn concurrent_callers_share_one_request() {
         let (of, asked) = (&ProducerIds::default(), &Cell::new(0));
         let take = |answer: Option<Range<i64>>| async move {
             let allocate = async {

@@ -1,4 +1,4 @@
-//! What this node is to its cluster: `process.roles`.
+//! The node's roles: `process.roles`.
 
 use thiserror::Error;
 
@@ -7,7 +7,7 @@ use crate::voters::StaticVoters;
 
 const KEY: &str = "process.roles";
 
-/// The roles of a process. Without the config it has both, as a small cluster wants it.
+/// The roles of a process. Defaults to both, which suits small clusters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Roles {
     /// Hosts partitions, registers, serves clients.
@@ -16,10 +16,10 @@ pub(crate) struct Roles {
     pub(crate) controller: bool,
 }
 
-/// The roles do not go with the voters.
+/// The roles conflict with the quorum configuration.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum RolesError {
-    /// A broker among the voters.
+    /// A broker-only node is listed as a voter.
     #[error(
         "node {0} has only the broker role, so controller.quorum.voters must not name it; add \
          the controller role, or list other voters"
@@ -31,7 +31,7 @@ pub enum RolesError {
          controller.quorum.voters or controller.quorum.bootstrap.servers"
     )]
     NoControllers,
-    /// A node that may not found a cluster, and has no way to find one.
+    /// The node may not bootstrap a cluster and has no way to discover one.
     #[error(
         "this node has no metadata and must not bootstrap a cluster (--join-only, \
          controller.quorum.found.enable=false), but it knows no other node: set \
@@ -39,25 +39,22 @@ pub enum RolesError {
          cluster, start it without --join-only and with an empty data directory"
     )]
     NobodyToJoin,
-    /// An address that is none.
     #[error("controller.quorum.bootstrap.servers: `{0}` is not of the form host:port")]
     Server(String),
 }
 
 impl Roles {
-    /// Reads the config; values other than `broker` and `controller` are refused before.
     pub(crate) fn of(configs: &Configs) -> Self {
         Self::parse(&configs.static_text(KEY))
     }
 
-    /// Reads the value of the config.
     pub(crate) fn parse(text: &str) -> Self {
         let has = |role: &str| text.split(',').any(|item| item.trim() == role);
         let none = text.trim().is_empty();
         Self { broker: none || has("broker"), controller: none || has("controller") }
     }
 
-    /// Whether these voters are possible for node `node_id`; `servers`: some controllers' addresses are known otherwise.
+    /// Validates the voters for this node. `servers` is whether bootstrap servers are configured.
     ///
     /// # Errors
     /// [`RolesError`].
@@ -85,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_has_both_roles_unless_it_is_told_otherwise() {
+    fn defaults_to_both_roles() {
         let both = Roles { broker: true, controller: true };
         assert_eq!(Roles::parse(""), both);
         assert_eq!(Roles::parse("broker, controller"), both);
@@ -94,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_alone_needs_controllers_and_is_none() {
+    fn broker_only_node_needs_controllers_and_cannot_vote() {
         let broker = Roles::parse("broker");
         let voters = StaticVoters::new(vec![(1, "a".into(), 1)]);
         let none = StaticVoters::default();

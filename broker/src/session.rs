@@ -1,4 +1,4 @@
-//! Who is at the other end of a connection, and what the connection may do now.
+//! A connection's identity and session state.
 
 pub(crate) mod login;
 
@@ -14,12 +14,11 @@ use transport::tls::HandshakeError;
 
 use login::Login;
 
-/// On whose behalf a request is handled.
+/// The client on whose behalf a request is handled.
 #[derive(Debug, Clone)]
 pub(crate) struct Identity {
     /// The name of the listener that accepted the connection, in upper case.
     pub(crate) listener: Str,
-    /// What the connection uses.
     pub(crate) protocol: SecurityProtocol,
     /// The client's address; for a forwarded request, that of the client that sent it first.
     pub(crate) peer: SocketAddr,
@@ -28,20 +27,20 @@ pub(crate) struct Identity {
     pub(crate) pause: Arc<Pause>,
 }
 
-/// How a client has shown that it is its principal.
+/// How a client authenticated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Proof {
-    /// Not at all: it is anonymous.
+    /// Anonymous.
     Nothing,
     /// By a certificate, a password, or an identity provider's token.
     Credentials,
     /// By a delegation token of the principal.
     DelegationToken,
-    /// The request is this node's own: it needs no right, and has no quota.
+    /// An internal request, exempt from authorization and quotas.
     ThisNode,
 }
 
-/// Until when a connection's further requests are not handled, because it has exceeded a quota (KIP-219).
+/// The end of a connection's quota throttle (KIP-219).
 #[derive(Debug, Default)]
 pub(crate) struct Pause(Mutex<Option<Instant>>);
 
@@ -62,7 +61,7 @@ impl Pause {
 #[derive(Debug)]
 pub(crate) struct Session {
     identity: Arc<Identity>,
-    /// On a listener with SASL. An answer that has to wait shares it.
+    /// The SASL state, shared with deferred responses.
     login: Option<Arc<Mutex<Login>>>,
     closing: Option<CloseReason>,
 }
@@ -78,7 +77,7 @@ impl Session {
         &self.identity
     }
 
-    /// False until the first SASL exchange has succeeded. Until then frames are small, and the time is short.
+    /// Returns `false` until SASL first succeeds. Stricter size and time limits apply until then.
     pub(crate) fn is_logged_in(&self) -> bool {
         self.login.as_ref().is_none_or(|login| login.lock().proved().is_some())
     }
@@ -87,7 +86,7 @@ impl Session {
         self.login.as_ref()
     }
 
-    /// Takes the identity that the last SASL exchange has proved.
+    /// Adopts the identity from the last SASL exchange.
     pub(crate) fn take_up_login(&mut self) {
         let Some(login) = self.login.as_deref().map(Mutex::lock) else { return };
         let Some(proved) = login.proved() else { return };
@@ -98,7 +97,7 @@ impl Session {
         }
     }
 
-    /// No further frame is handled, and the connection ends when the replies that it owes are written.
+    /// Stops handling requests and closes the connection once pending replies are written.
     pub(crate) fn close_after_replies(&mut self, reason: CloseReason) {
         self.closing.get_or_insert(reason);
     }
@@ -123,16 +122,14 @@ impl Identity {
     }
 }
 
-/// Why a connection ended.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CloseReason {
-    /// The client closed it.
     #[error("closed by the client")]
     ByClient,
     /// Nothing was sent for `connections.max.idle.ms`.
     #[error("idle for too long")]
     Idle,
-    /// The broker is stopping, or a client that has not logged in must make room for others.
+    /// The broker is stopping, or an unauthenticated client was evicted.
     #[error(
         "the broker is stopping, or evicted the connection so that other clients can authenticate"
     )]
@@ -140,22 +137,20 @@ pub(crate) enum CloseReason {
     /// Its address opens more connections than its quota allows.
     #[error("its address is above its connection_creation_rate")]
     ConnectionQuota,
-    /// There is no TLS session.
     #[error(transparent)]
     Handshake(#[from] HandshakeError),
-    /// The handshake and the login have a deadline.
+    /// The handshake or authentication timed out.
     #[error("the TLS handshake or authentication timed out")]
     NoLogin,
-    /// The same for a connection that only watches or probes the port.
+    /// A connection that only watches or probes the port timed out.
     #[error("the client has sent nothing")]
     Silent,
-    /// The rest of a frame does not come.
+    /// A partial frame timed out.
     #[error("the client has stopped in the middle of a request")]
     StalledFrame,
-    /// The socket takes nothing.
+    /// The client is not reading responses.
     #[error("the client does not read its responses")]
     SlowReader,
-    /// The socket failed.
     #[error("the socket failed: {0}")]
     Io(#[from] std::io::Error),
     /// The length in front of a frame is negative or above `socket.request.max.bytes`.
@@ -166,16 +161,13 @@ pub(crate) enum CloseReason {
     FrameLength {
         /// As sent.
         len: i32,
-        /// The limit.
         max: usize,
     },
-    /// The frame is not a request that we can read.
     #[error("cannot decode a request: {0}")]
     Malformed(#[from] DecodeError),
-    /// The client has not logged in, or its session is over.
+    /// The client is unauthenticated or its session expired.
     #[error("{0}")]
     Login(&'static str),
-    /// No such API here, or not in this version.
     #[error("API {api_key} version {api_version} is not served")]
     NotServed {
         /// As sent.
@@ -189,12 +181,11 @@ pub(crate) enum CloseReason {
     /// The response could not be encoded, which is a bug of ours.
     #[error("cannot encode a response: {0}")]
     Response(#[from] EncodeError),
-    /// A produce with acks=0 failed: closing is the only way to tell.
+    /// A produce with acks=0 failed. Closing is the only way to signal that.
     #[error("a produce request with acks=0 failed with {0}")]
     UnacknowledgedProduce(&'static str),
 }
 
-/// One request, apart from its message.
 #[derive(Debug, Clone)]
 pub(crate) struct RequestContext {
     pub(crate) identity: Arc<Identity>,

@@ -1,4 +1,4 @@
-//! Who votes in the metadata quorum: `controller.quorum.voters`.
+//! The static voter configuration: `controller.quorum.voters`.
 
 use protocol::Uuid;
 use quorum::raft::Voter;
@@ -8,14 +8,13 @@ use crate::config::Configs;
 
 const KEY: &str = "controller.quorum.voters";
 
-/// The voters that a new cluster begins with, and where they are.
+/// A new cluster's initial voters and their addresses.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct StaticVoters {
     /// Node id, host, port.
     nodes: Vec<(i32, String, u16)>,
 }
 
-/// The config cannot be read.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error(
     "controller.quorum.voters: `{0}` is not of the form id@host:port; separate voters with commas"
@@ -26,12 +25,11 @@ impl StaticVoters {
     /// Reads the config. Without it this node is the only voter.
     ///
     /// # Errors
-    /// An entry that is not `id@host:port`, or an id that is there twice.
+    /// If an entry is not `id@host:port` or an id is duplicated.
     pub(crate) fn of(configs: &Configs) -> Result<Self, VotersError> {
         Self::parse(&configs.static_text(KEY))
     }
 
-    /// These: node id, host, port.
     #[cfg(test)]
     pub(crate) fn new(nodes: Vec<(i32, String, u16)>) -> Self {
         Self { nodes }
@@ -49,12 +47,12 @@ impl StaticVoters {
         Ok(Self { nodes })
     }
 
-    /// Whether this node is the only voter: it needs nobody to begin.
+    /// Returns whether this node is the sole voter.
     pub(crate) fn is_only(&self, node_id: i32) -> bool {
         self.nodes.iter().all(|(id, ..)| *id == node_id)
     }
 
-    /// The voters for the quorum; their data folders are not known before they have spoken.
+    /// Returns the voters. Other nodes' directory ids are unknown until first contact.
     pub(crate) fn voters(&self, node_id: i32, directory_id: Uuid) -> Vec<Voter> {
         let own = |id: i32| if id == node_id { directory_id } else { Uuid::ZERO };
         if self.nodes.is_empty() {
@@ -63,7 +61,6 @@ impl StaticVoters {
         self.nodes.iter().map(|(id, ..)| Voter { id: *id, directory_id: own(*id) }).collect()
     }
 
-    /// Where they are.
     pub(crate) fn addresses(&self) -> &[(i32, String, u16)] {
         &self.nodes
     }
@@ -82,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn voters_are_read_and_bad_ones_are_named() {
+    fn parses_voters_and_reports_invalid_entries() {
         let voters = StaticVoters::parse("0@a:9092, 1@[::1]:9093").unwrap();
         assert_eq!(voters.addresses(), [(0, "a".into(), 9092), (1, "::1".into(), 9093)]);
         assert!(!voters.is_only(0));

@@ -1,26 +1,26 @@
-//! Groups of the classic protocol, of the consumer protocol (KIP-848) and of the streams protocol (KIP-1071), and the offsets that they commit:
-//! what a coordinator decides, without sockets, threads, clock or log. Whoever owns a [`Coordinator`] writes what it wants written,
-//! calls it when that is committed, and answers whom it answers.
+//! The group coordinator for classic, consumer (KIP-848) and streams (KIP-1071) groups and their
+//! offsets, as a state machine without I/O, threads or a clock. The owner of a [`Coordinator`]
+//! appends its records, reports commits and sends its responses.
 //!
-//! | module | what |
+//! | module | purpose |
 //! |---|---|
-//! | [`coordinator`] | what a broker runs for such a partition while it leads it: requests in, answers and records out |
+//! | [`coordinator`] | request handling on the leader of an offsets partition |
 //! | [`machine`] | one group of the classic protocol as a state machine |
-//! | [`consumer`] | one group of the new protocol: its members, their target assignment, and how they go there |
-//! | [`assignors`] | which member of such a group shall have which partition |
+//! | [`consumer`] | one consumer group: members, target assignment and reconciliation |
+//! | [`assignors`] | partition assignors for consumer groups |
 //! | [`streams`] | one streams group: its topology, its tasks and internal topics, and which member runs which task |
 //! | [`offsets`] | a group's committed offsets, and when they expire |
-//! | [`shard`] | all groups of one partition of `__consumer_offsets`, and how they are read back from its records |
-//! | [`transactional`] | offsets that were committed within transactions, until these end |
+//! | [`shard`] | the groups of one `__consumer_offsets` partition, and their loading |
+//! | [`transactional`] | pending transactional offsets |
 //! | [`record`] | Kafka's record formats in that topic |
-//! | [`refusal()`] | the answer to members when the partition refuses an append |
+//! | [`refusal()`] | error codes for failed appends |
 //!
-//! Must not know: tokio, partitions' replicas, who asks.
+//! This crate must not depend on tokio, replicas or the identity of callers.
 //!
 //! # Invariants
-//! - What is read back from the records of a partition is what its groups had answered: an assignment or an offset is
-//!   returned only after its record is committed.
-//! - Time is a parameter, by two clocks ([`Now`]).
+//! - An assignment or offset is returned only after its record is committed, so loaded state agrees
+//!   with past responses.
+//! - Wall-clock and monotonic time are passed in ([`Now`]).
 
 pub mod assignors;
 mod compat;
@@ -58,7 +58,8 @@ pub use transactional::{EndedTransaction, TransactionalProducer};
 /// Kafka's internal topic that holds groups and offsets.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
-/// The partition of [`OFFSETS_TOPIC`] that a group lives in: Java's `hashCode`, so that Kafka's tools find it.
+/// Returns a group's partition of [`OFFSETS_TOPIC`]. Uses Java's `hashCode` for compatibility with
+/// Kafka's tools.
 pub fn partition_for(group_id: &str, partitions: i32) -> i32 {
     let hash =
         group_id.encode_utf16().fold(0i32, |h, c| h.wrapping_mul(31).wrapping_add(i32::from(c)));
@@ -71,7 +72,7 @@ mod tests {
 
     /// Values of `Utils.abs(id.hashCode()) % 50`.
     #[test]
-    fn partition_is_javas() {
+    fn partition_matches_java() {
         let table =
             [("", 0), ("a", 47), ("my-group", 12), ("console-consumer-12345", 6), ("ž🎉", 13)];
         for (group, want) in table {

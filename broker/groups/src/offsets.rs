@@ -6,22 +6,22 @@ use protocol::{Str, Uuid};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CommittedOffset {
     pub offset: i64,
-    /// -1 when the client did not say.
+    /// -1 if not provided.
     pub leader_epoch: i32,
     pub metadata: Str,
-    /// When it was committed, milliseconds since 1970.
+    /// Commit time in Unix milliseconds.
     pub commit_ms: i64,
-    /// When the client wanted it forgotten (OffsetCommit v2 to v4 with a retention time).
+    /// The requested expiry time (OffsetCommit v2 to v4 with a retention time).
     pub expire_ms: Option<i64>,
-    /// Where in the log it was written: of two commits, the later one counts, in whichever order they became durable.
+    /// The record's log offset. The later commit wins, regardless of completion order.
     pub log_offset: i64,
-    /// The topic that it was committed for: another one of the same name, made after that was deleted, has no use for it. Zero when
-    /// it is not known (a record from before there were ids).
+    /// The topic id, so that a recreated topic does not inherit the offset. Zero in records that
+    /// predate topic ids.
     pub topic_id: Uuid,
 }
 
 impl CommittedOffset {
-    /// Whether it says anything about the topic that has this id now; `None`: there is no such topic.
+    /// Returns whether the offset applies to `topic_id`, which is `None` for a missing topic.
     pub fn is_of(&self, topic_id: Option<&Uuid>) -> bool {
         self.topic_id.is_zero() || topic_id.is_none_or(|id| *id == self.topic_id)
     }
@@ -33,26 +33,26 @@ pub struct Offsets {
     topics: BTreeMap<Str, BTreeMap<i32, CommittedOffset>>,
 }
 
-/// When offsets may be forgotten.
+/// Criteria for offset expiry.
 #[derive(Debug, Clone, Copy)]
 pub struct Expiry<'a> {
     pub now_ms: i64,
     /// `offsets.retention.minutes`, in milliseconds.
     pub retention_ms: i64,
-    /// An empty group's offsets age from when it became empty; else from the commit.
+    /// When the group became empty. If unset, retention starts at the commit time.
     pub empty_since_ms: Option<i64>,
-    /// Topics that members of a consumer group consume: their offsets stay. `None`: not known, all stay.
+    /// Subscribed topics, whose offsets are retained. If unknown, all are retained.
     pub subscribed: Subscribed<'a>,
 }
 
-/// Which topics a group still needs.
+/// The topics that a group subscribes to.
 #[derive(Debug, Clone, Copy)]
 pub enum Subscribed<'a> {
     /// None: the group has no members.
     None,
-    /// These.
+    /// The given topics.
     Topics(&'a std::collections::BTreeSet<Str>),
-    /// Not known: all of them.
+    /// Unknown, so treated as all topics.
     All,
 }
 
@@ -61,7 +61,7 @@ impl Offsets {
         self.topics.is_empty()
     }
 
-    /// How many partitions have an offset.
+    /// Returns the number of partitions with an offset.
     pub fn count(&self) -> usize {
         self.topics.values().map(BTreeMap::len).sum()
     }
@@ -70,12 +70,12 @@ impl Offsets {
         self.topics.get(topic)?.get(&partition)
     }
 
-    /// Topics with their partitions.
+    /// Iterates over topics and their partitions.
     pub fn iter(&self) -> impl Iterator<Item = (&Str, &BTreeMap<i32, CommittedOffset>)> {
         self.topics.iter()
     }
 
-    /// Takes a durable commit, unless a later one is known already.
+    /// Stores a durable commit, unless a later one exists.
     pub fn put(&mut self, topic: &Str, partition: i32, committed: CommittedOffset) {
         if !self.topics.contains_key(topic) {
             self.topics.insert(Str::copy(topic), BTreeMap::new());
@@ -86,7 +86,7 @@ impl Offsets {
         }
     }
 
-    /// Forgets an offset.
+    /// Removes an offset.
     pub fn remove(&mut self, topic: &str, partition: i32) -> Option<CommittedOffset> {
         let partitions = self.topics.get_mut(topic)?;
         let removed = partitions.remove(&partition);
@@ -96,13 +96,13 @@ impl Offsets {
         removed
     }
 
-    /// All partitions that have an offset.
+    /// Returns all partitions with an offset.
     pub fn partitions(&self) -> Vec<(Str, i32)> {
         let topics = self.topics.iter();
         topics.flat_map(|(topic, p)| p.keys().map(|p| (topic.clone(), *p))).collect()
     }
 
-    /// The partitions whose offsets may be forgotten now.
+    /// Returns the partitions whose offsets have expired.
     pub fn expired(&self, expiry: Expiry<'_>) -> Vec<(Str, i32)> {
         let needed = |topic: &Str| match expiry.subscribed {
             Subscribed::None => false,
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn the_later_commit_in_the_log_counts() {
+    fn later_commit_in_log_wins() {
         let mut offsets = Offsets::default();
         let t = Str::from("t");
         offsets.put(&t, 0, committed(0, 5));

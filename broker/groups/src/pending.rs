@@ -4,22 +4,21 @@ use protocol::Str;
 
 use crate::coordinator::WriteId;
 
-/// The requests of a consumer group's or a streams group's members that wait for their records.
+/// Consumer or streams group requests that are waiting for a commit.
 #[derive(Debug, Default)]
 pub(crate) struct Pending {
-    /// How many of each member. What it sends behind them on the same connection is not read until they are answered.
+    /// Pending requests per member. They block later requests on the same connection.
     waiting: HashMap<Str, usize>,
-    /// The last write of a decision about the group.
+    /// The group's most recent write.
     pub(crate) last_write: Option<WriteId>,
 }
 
 impl Pending {
-    /// A request of a member waits.
     pub(crate) fn wait(&mut self, id: &Str) {
         *self.waiting.entry(id.clone()).or_default() += 1;
     }
 
-    /// It is answered; call it however that ended.
+    /// Marks a request as complete. Call this on both success and failure.
     pub(crate) fn answered(&mut self, id: &str) {
         if let Some(waiting) = self.waiting.get_mut(id) {
             *waiting -= 1;

@@ -1,4 +1,5 @@
-//! Kafka's records in `__consumer_offsets`: keys begin with the record's type, values with their version.
+//! Kafka's records in `__consumer_offsets`: keys begin with the record's type, values with their
+//! version.
 
 use bytes::Bytes;
 use protocol::messages::group_metadata_value::MemberMetadata;
@@ -16,10 +17,10 @@ const OFFSET_KEY: i16 = 1;
 const GROUP_KEY: i16 = 2;
 /// The newest versions that every tool since Kafka 2.1 reads (the next ones are flexible).
 const OFFSET_VALUE_VERSION: i16 = 3;
-/// The first that can name a topic's id, in a tagged field: Kafka from 3.5 on reads it (KIP-915).
+/// First version with a topic id, as a tagged field. Readable by Kafka 3.5+ (KIP-915).
 const OFFSET_VALUE_WITH_ID_VERSION: i16 = 4;
 const GROUP_VALUE_VERSION: i16 = 3;
-/// The only version that says when the client wants an offset forgotten.
+/// The only version with an expiry timestamp.
 const EXPIRING_OFFSET_VALUE_VERSION: i16 = 1;
 /// Types of control records.
 const ABORT: i16 = 0;
@@ -28,14 +29,15 @@ const COMMIT: i16 = 1;
 /// A key and a value; no value is a tombstone.
 pub type KeyValue = (Bytes, Option<Bytes>);
 
-/// What a record says.
+/// A decoded record.
 #[derive(Debug, PartialEq)]
 pub enum Entry {
-    /// An offset was committed, or forgotten.
+    /// An offset commit or its tombstone.
     Offset { group: Str, topic: Str, partition: i32, committed: Option<CommittedOffset> },
-    /// A group is like that now, or gone.
+    /// Group metadata or its tombstone.
     Group { group: Str, value: Option<GroupMetadataValue> },
-    /// A kind of record that classic groups do not need (of consumer groups, streams groups and share groups).
+    /// A kind of record that classic groups do not need (of consumer groups, streams groups and
+    /// share groups).
     Other(i16),
 }
 
@@ -71,7 +73,7 @@ fn decode_offset(value: &Bytes, log_offset: i64) -> Result<CommittedOffset, Deco
     })
 }
 
-/// Whether a control record is the marker that commits or aborts a transaction; `None`: it is another one.
+/// Decodes whether a transaction marker is a commit. Returns `None` for other control records.
 pub(crate) fn decode_marker(key: &Bytes) -> Result<Option<bool>, DecodeError> {
     let mut d = Decoder::new(key.clone());
     // Every version begins with the type.
@@ -100,7 +102,7 @@ pub(crate) fn encode<M: Message>(
     e.finish_bytes()
 }
 
-/// The record of a committed offset, or its tombstone.
+/// Encodes a committed offset or its tombstone.
 pub fn offset_record(
     group: &Str,
     topic: &Str,
@@ -127,7 +129,7 @@ pub fn offset_record(
     Ok((encode(OFFSET_KEY, &key, 0)?, value.transpose()?))
 }
 
-/// The record of a group as it is (with the assignment that is being written).
+/// Encodes a group, including its pending assignment.
 pub fn group_record(group: &Group) -> Result<KeyValue, EncodeError> {
     let protocol = group.protocol_name().cloned();
     let member = |m: &Member| MemberMetadata {
@@ -151,7 +153,7 @@ pub fn group_record(group: &Group) -> Result<KeyValue, EncodeError> {
     Ok((group_key(group.id())?, Some(encode(GROUP_VALUE_VERSION, &value, GROUP_VALUE_VERSION)?)))
 }
 
-/// The tombstone of a group.
+/// Encodes a group's tombstone.
 pub fn group_tombstone(group: &Str) -> Result<KeyValue, EncodeError> {
     Ok((group_key(group)?, None))
 }
@@ -160,7 +162,7 @@ fn group_key(group: &Str) -> Result<Bytes, EncodeError> {
     encode(GROUP_KEY, &GroupMetadataKey { group: group.clone() }, 0)
 }
 
-/// A member as it was written down.
+/// Restores a member from persisted metadata.
 pub fn restore_member(member: &MemberMetadata, protocol: Option<&Str>) -> Member {
     let metadata = Bytes::copy_from_slice(&member.subscription);
     let mut restored = Member::new(
@@ -171,7 +173,7 @@ pub fn restore_member(member: &MemberMetadata, protocol: Option<&Str>) -> Member
         protocol.map(|name| (Str::copy(name), metadata)).into_iter().collect(),
     );
     if restored.rebalance_timeout_ms < 0 {
-        // Version 0 did not say; Kafka takes the session timeout then.
+        // Version 0 has no rebalance timeout. Kafka uses the session timeout.
         restored.rebalance_timeout_ms = restored.session_timeout_ms;
     }
     restored.assignment = Bytes::copy_from_slice(&member.assignment);
@@ -183,7 +185,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_offset_round_trips_in_kafkas_bytes() {
+    fn offset_round_trips_in_kafka_format() {
         let committed = CommittedOffset {
             offset: 5,
             leader_epoch: 2,

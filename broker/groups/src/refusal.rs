@@ -1,6 +1,6 @@
 use protocol::ErrorCode;
 
-/// The answer to a client of a group when a partition of `__consumer_offsets` refuses an append.
+/// Maps a `__consumer_offsets` append error to a group API error code.
 pub fn refusal(error: ErrorCode) -> ErrorCode {
     match error {
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION

@@ -1,4 +1,4 @@
-//! How groups are read back from the records of their partition.
+//! Loads groups by replaying their partition.
 
 use std::collections::HashMap;
 
@@ -17,7 +17,7 @@ use crate::streams::{Streams, StreamsGroup};
 use crate::transactional::{EndedTransaction, RunningTransactions};
 use crate::uncommitted::{Logged, TransactionalOffset};
 
-/// A shard while its partition is read.
+/// A shard that is being loaded.
 #[derive(Debug, Default)]
 pub struct Replay {
     offsets: HashMap<Str, Offsets>,
@@ -28,27 +28,20 @@ pub struct Replay {
     uncommitted: Vec<(i64, Logged)>,
 }
 
-/// Why a partition's records cannot be read back.
+/// An error replaying a partition.
 #[derive(Debug, Error)]
 pub enum ReplayError {
-    /// A batch is damaged.
     #[error("{0}")]
     Batch(#[from] RecordsError),
-    /// A record is not what Kafka writes there.
     #[error("record at offset {offset}: {source}")]
-    Record {
-        /// Where.
-        offset: i64,
-        /// Why.
-        source: DecodeError,
-    },
+    Record { offset: i64, source: DecodeError },
 }
 
 impl Replay {
-    /// Takes the next batch.
+    /// Applies the next batch.
     ///
     /// # Errors
-    /// [`ReplayError`]; the records before the one that cannot be read are taken.
+    /// [`ReplayError`] if a record is unreadable. Earlier records remain applied.
     pub fn batch(&mut self, batch: &Batch) -> Result<(), ReplayError> {
         for entry in entries(batch) {
             self.take(entry?.1);
@@ -56,8 +49,8 @@ impl Replay {
         Ok(())
     }
 
-    /// Takes those records of the next batch that can be read, and returns why the others cannot. What lies at `committed_end` or
-    /// behind it is only appended, see [`Shard::appended`].
+    /// Applies a batch's readable records and returns errors for the rest. Records at or after
+    /// `committed_end` are treated as uncommitted, see [`Shard::appended`].
     pub fn readable(&mut self, batch: &Batch, committed_end: i64) -> Vec<ReplayError> {
         let mut skipped = Vec::new();
         for entry in entries(batch) {
@@ -91,7 +84,7 @@ impl Replay {
         }
     }
 
-    /// Takes the next record.
+    /// Applies the next record.
     pub fn apply(&mut self, entry: Entry) {
         match entry {
             Entry::Offset { group, topic, partition, committed: Some(committed) } => {
@@ -104,7 +97,7 @@ impl Replay {
                 }
             }
             Entry::Group { group, value: Some(value) } => {
-                // An older version of the broker has written it, which knows only the classic protocol.
+                // Written by an older broker that supports only the classic protocol.
                 self.consumers.remove(&group);
                 self.streams.remove(&group);
                 self.groups.insert(group, value);
@@ -116,7 +109,7 @@ impl Replay {
         }
     }
 
-    /// All records have been taken.
+    /// Finishes the replay and returns the shard.
     pub fn finish<W>(self, now: Now) -> Shard<W> {
         let mut shard = Shard { restored: now, ..Shard::default() };
         for (id, value) in self.groups {
@@ -127,7 +120,7 @@ impl Replay {
         for (id, offsets) in self.offsets.into_iter().filter(|(_, offsets)| !offsets.is_empty()) {
             shard.cells.entry(id.clone()).or_insert_with(|| new(&id)).offsets = offsets;
         }
-        // Without a record of its epoch a group is only what is left of one: not all of its tombstones were written.
+        // A group without an epoch record is left over from a partial deletion.
         let has_epoch =
             |group: &Option<ConsumerGroup>| group.as_ref().is_some_and(|group| group.epoch > 0);
         for (id, group) in self.consumers.into_iter().filter(|(_, group)| has_epoch(group)) {
@@ -162,7 +155,7 @@ impl Replay {
     }
 }
 
-/// What the records of a batch say, with their offsets in the log.
+/// Decodes a batch into entries with their log offsets.
 fn entries(batch: &Batch) -> impl Iterator<Item = Result<(i64, Logged), ReplayError>> {
     let (records, error) = match batch.records() {
         Ok(records) => (Some(records), None),
@@ -188,7 +181,7 @@ fn entries(batch: &Batch) -> impl Iterator<Item = Result<(i64, Logged), ReplayEr
     error.into_iter().chain(records.into_iter().flatten().filter_map(entry))
 }
 
-/// What a control record says that counts here.
+/// Decodes a control record if it is a transaction marker.
 fn marker(
     key: &Bytes,
     marker_offset: i64,

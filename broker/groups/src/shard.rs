@@ -1,8 +1,7 @@
 //! All groups of one partition of `__consumer_offsets`.
 //!
-//! What is in memory is what the log says: a record that was appended counts for decisions at once
-//! ([`Shard::appended`]), and for answers when it is committed ([`Shard::committed`]). So whoever reads the log next
-//! knows the same.
+//! Memory mirrors the log. A record affects updates once appended ([`Shard::appended`]) and
+//! responses once committed ([`Shard::committed`]), so the next coordinator loads the same state.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
@@ -19,20 +18,20 @@ use crate::uncommitted::{Logged, OffsetKey, Uncommitted};
 pub use cell::Cell;
 pub(crate) use cell::Protocol;
 
-/// Groups that one partition may hold: bounds what an endless stream of invented group ids costs.
+/// Maximum number of groups per partition, to bound memory use.
 const MAX_GROUPS: usize = 200_000;
 
-/// Groups, and the requests that wait in them: `W` is how the owner answers one.
+/// Groups and their pending requests. `W` is the owner's response handle.
 #[derive(Debug)]
 pub struct Shard<W> {
-    /// By id.
+    /// Groups by id.
     pub cells: HashMap<Str, Cell>,
     /// Requests that no [`crate::Effect`] has answered yet.
     pub waiting: HashMap<RequestId, W>,
     pub(crate) uncommitted: Uncommitted,
-    /// What their transactions have committed.
+    /// Pending transactional offsets.
     pub(crate) running: RunningTransactions,
-    /// When it was read back.
+    /// When the shard was loaded.
     pub(crate) restored: Now,
 }
 
@@ -49,7 +48,7 @@ impl<W> Default for Shard<W> {
 }
 
 impl<W> Shard<W> {
-    /// A group, made when it is new; `None` when there are too many.
+    /// Returns a group, creating it if needed, or `None` if the group limit is reached.
     pub fn get_or_create(&mut self, id: &Str, now: Now) -> Option<&mut Cell> {
         if !self.cells.contains_key(id) {
             if self.cells.len() >= MAX_GROUPS {
@@ -61,13 +60,13 @@ impl<W> Shard<W> {
         self.cells.get_mut(id)
     }
 
-    /// Records were appended, the first of them at this offset of the log. Call it in the order of the log.
+    /// Registers records appended at `base_offset`. Must be called in log order.
     pub fn appended(&mut self, base_offset: i64, records: &[KeyValue]) {
         self.note(base_offset, records, None, None);
     }
 
-    /// As [`Shard::appended`]; with the id of their producer if they were written within a transaction. `decided`: the group of this
-    /// protocol is already as they say.
+    /// Like [`Shard::appended`], with the producer id for transactional records. `decided` is the
+    /// protocol whose group already reflects them.
     pub(crate) fn note(
         &mut self,
         base_offset: i64,
@@ -76,7 +75,7 @@ impl<W> Shard<W> {
         decided: Option<Protocol>,
     ) {
         for (log_offset, (key, value)) in (base_offset..).zip(records) {
-            // What was just encoded can be decoded, and a coordinator that reads it back takes it in the same way.
+            // Decode the records so that they are applied exactly as in a replay.
             if let Ok(entry) = Logged::read((key, value.as_ref()), log_offset, transaction) {
                 self.appended_entry(log_offset, entry, decided);
             }
@@ -96,7 +95,7 @@ impl<W> Shard<W> {
         self.uncommitted.push(log_offset, entry);
     }
 
-    /// Undoes what was decided about a consumer group or a streams group and is not in the log.
+    /// Rolls back consumer or streams group changes that are not in the log.
     pub(crate) fn undo(&mut self, id: &str) {
         let Some(cell) = self.cells.get_mut(id) else { return };
         cell.consumer.iter_mut().for_each(|of| of.latest.clone_from(&of.committed));
@@ -106,7 +105,7 @@ impl<W> Shard<W> {
         cell.streams.take_if(|streams| streams.is_gone());
     }
 
-    /// Everything before this offset of the log is committed.
+    /// Advances the high watermark to `end_offset`.
     pub fn committed(&mut self, end_offset: i64, now: Now) {
         while let Some(entry) = self.uncommitted.pop_before(end_offset) {
             if let Logged::Ended(ended) = &entry {
@@ -156,19 +155,18 @@ impl<W> Shard<W> {
         }
     }
 
-    /// The partitions of a group whose newest record is not committed yet.
+    /// Returns the group's partitions whose latest record is uncommitted.
     pub fn uncommitted_offsets(&self, group_id: &str) -> HashSet<(Str, i32)> {
         let newest = self.uncommitted.newest().into_keys();
         newest.filter(|key| key.0 == group_id).map(|(_, topic, p)| (Str::copy(topic), p)).collect()
     }
 
-    /// The tombstones of offsets that have expired, and of groups of which nothing is left then, by group: wherever they end in the log, the
-    /// next coordinator finds a whole group or none. An offset whose newest record
-    /// is not committed yet is left alone, and one that a running transaction will replace. What is written is forgotten when it is
-    /// committed.
+    /// Returns tombstones for expired offsets and for groups left without any. They are ordered by
+    /// group, so a partial write leaves each group intact or deleted. Offsets with an uncommitted
+    /// or transactional update are skipped. State is removed once the tombstones are committed.
     ///
     /// # Errors
-    /// When a tombstone cannot be written in Kafka's format.
+    /// If a tombstone cannot be encoded.
     pub fn sweep(&mut self, now: Now, retention_ms: i64) -> Result<Vec<KeyValue>, EncodeError> {
         let (uncommitted, transactional) = (self.uncommitted.newest(), self.transactional());
         let is_changing =
@@ -192,8 +190,8 @@ impl<W> Shard<W> {
         Ok(all.into_values().flatten().collect())
     }
 
-    /// The tombstones of the offsets of topics that were deleted, given by name and id. What was committed for another topic of the
-    /// same name stays, also when that is not committed yet.
+    /// Returns tombstones for the offsets of deleted topics. Offsets of a recreated topic are
+    /// retained, even if not yet committed in the log.
     ///
     /// # Errors
     /// As [`Shard::sweep`].
@@ -203,7 +201,7 @@ impl<W> Shard<W> {
         })
     }
 
-    /// The tombstones of the offsets of topics that do not exist any more: nobody could write them when the topics were deleted.
+    /// Returns tombstones for the offsets of topics whose deletion was missed.
     ///
     /// # Errors
     /// As [`Shard::sweep`].
@@ -219,7 +217,7 @@ impl<W> Shard<W> {
         is_deleted: impl Fn(&str, &CommittedOffset) -> bool,
     ) -> Result<Vec<KeyValue>, EncodeError> {
         let (newest, transactional) = (self.uncommitted.newest(), self.transactional());
-        // A tombstone counts for what transactions have written too.
+        // A tombstone also deletes pending transactional offsets.
         let is_kept = |key: OffsetKey<'_>| {
             let of = transactional.get(&key).into_iter().flatten();
             of.copied().any(|written| !is_deleted(key.1, written))
@@ -244,7 +242,7 @@ impl<W> Shard<W> {
         deleted.into_iter().filter(|key| !is_kept(*key)).map(tombstone).collect()
     }
 
-    /// What must be written to forget a group with its offsets.
+    /// Returns the tombstones that delete a group and its offsets.
     ///
     /// # Errors
     /// As [`Shard::sweep`].
@@ -262,7 +260,7 @@ impl<W> Shard<W> {
         Ok(tombstones)
     }
 
-    /// Forgets a group.
+    /// Removes a group.
     pub fn remove(&mut self, id: &str, now: Now) {
         if let Some(mut cell) = self.cells.remove(id) {
             cell.group.kill(now);

@@ -9,8 +9,8 @@ use crate::machine::{Group, State};
 /// The protocol type of groups of Kafka consumers, whose metadata we can read.
 pub(crate) const CONSUMER: &str = "consumer";
 
-/// Topics that the members of a consumer group subscribe to; `None` when that is not known (another protocol type,
-/// metadata that cannot be read).
+/// Returns the group's subscribed topics, or `None` for another protocol type or unreadable
+/// metadata.
 pub fn subscribed_topics(group: &Group) -> Option<BTreeSet<Str>> {
     if group.protocol_type().map(|t| &**t) != Some(CONSUMER) || group.state() == State::Empty {
         return None;
@@ -24,13 +24,14 @@ pub fn subscribed_topics(group: &Group) -> Option<BTreeSet<Str>> {
 }
 
 impl Group {
-    /// Those that a member subscribes to; `None` likewise.
+    /// Returns a member's subscribed topics, if known.
     pub(crate) fn topics_of(&self, member_id: &str) -> Option<BTreeSet<Str>> {
         let (said, _) = self.said_and_assigned(member_id)?;
         Some(said.topics.into_iter().collect())
     }
 
-    /// Whether a member has yet to give up partitions that it had when it joined, and to join again: only then others get them (KIP-429).
+    /// Returns whether the member must still revoke partitions and rejoin before they can be
+    /// reassigned (KIP-429).
     pub(crate) fn owes_partitions(&self, member_id: &str) -> bool {
         let owes = |(said, assignment): (ConsumerProtocolSubscription, &Bytes)| {
             let assigned = assignment_of(assignment)?.assigned_partitions;
@@ -43,7 +44,7 @@ impl Group {
         self.said_and_assigned(member_id).and_then(owes).unwrap_or(false)
     }
 
-    /// What a consumer has said when it joined, and what it was assigned then.
+    /// Returns a consumer's subscription and assignment from its last join.
     fn said_and_assigned(&self, member_id: &str) -> Option<(ConsumerProtocolSubscription, &Bytes)> {
         self.protocol_type().filter(|kind| **kind == *CONSUMER)?;
         let member = self.members().find(|member| *member.id == *member_id)?;
@@ -52,12 +53,10 @@ impl Group {
     }
 }
 
-/// The metadata of a consumer.
 pub(crate) fn subscription_of(metadata: &Bytes) -> Option<ConsumerProtocolSubscription> {
     decode(metadata)
 }
 
-/// The assignment of a consumer.
 pub(crate) fn assignment_of(assignment: &Bytes) -> Option<ConsumerProtocolAssignment> {
     decode(assignment)
 }

@@ -4,16 +4,15 @@ use protocol::Str;
 
 use crate::pending::Pending;
 
-/// What a member is waited for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) enum Timer {
-    /// Any sign of life.
+    /// Waiting for a heartbeat.
     Session,
-    /// To give partitions back.
+    /// Waiting for the member to revoke partitions.
     Revocation,
-    /// A member with the classic protocol: to join again, as it was asked to.
+    /// Waiting for a classic member to rejoin.
     Join,
-    /// Likewise: to ask for its assignment.
+    /// Waiting for a classic member to sync.
     Sync,
 }
 
@@ -25,7 +24,7 @@ pub(crate) struct Timers {
 }
 
 impl Timers {
-    /// Waits for a member until then, and no longer until what was set before.
+    /// Sets a deadline, replacing any previous one.
     pub(crate) fn set(&mut self, id: &Str, timer: Timer, at_ms: u64) {
         self.cancel(id, timer);
         self.deadlines.insert((id.clone(), timer), at_ms);
@@ -47,19 +46,18 @@ impl Timers {
         self.deadlines.contains_key(&(id.clone(), timer))
     }
 
-    /// As [`Timers::set`], but a deadline that is set stays.
+    /// Like [`Timers::set`], but keeps an existing deadline.
     pub(crate) fn set_if_absent(&mut self, id: &Str, timer: Timer, at_ms: u64) {
         if !self.is_set(id, timer) {
             self.set(id, timer, at_ms);
         }
     }
 
-    /// The first deadline.
     pub(crate) fn next(&self) -> Option<u64> {
         self.order.first().map(|(at_ms, _, _)| *at_ms)
     }
 
-    /// Takes out a deadline that has come.
+    /// Pops an expired timer.
     fn due(&mut self, now_ms: u64) -> Option<(Str, Timer)> {
         if self.next()? > now_ms {
             return None;
@@ -70,10 +68,10 @@ impl Timers {
     }
 }
 
-/// The deadlines of a group that have come.
+/// A group's expired timers.
 #[derive(Debug, Default)]
 pub(crate) struct Due {
-    /// Members whose sessions go on: what they send is not read while a request of theirs waits.
+    /// Members whose sessions are extended because a pending request blocks their heartbeats.
     pub(crate) waiting: Vec<Str>,
     missed: Vec<(Str, Timer)>,
 }
@@ -94,7 +92,7 @@ impl Due {
         self.waiting.is_empty() && self.missed.is_empty()
     }
 
-    /// The members that are to be taken out. The time to give something back counts only for those that still have to.
+    /// Returns the members to remove. The revocation timeout applies only to those still revoking.
     pub(crate) fn gone(self, is_revoking: impl Fn(&Str) -> bool) -> BTreeSet<Str> {
         let counts = |(id, timer): &(Str, Timer)| *timer != Timer::Revocation || is_revoking(id);
         self.missed.into_iter().filter(counts).map(|(id, _)| id).collect()

@@ -1,5 +1,5 @@
-//! Offsets that were committed within transactions which have not ended: no answer shows them, and no group has them, before the
-//! marker COMMIT of their producer is committed in the same partition.
+//! Offsets of open transactions. They stay invisible until the producer's COMMIT marker is
+//! committed in the same partition.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -8,21 +8,21 @@ use protocol::Str;
 use crate::offsets::{CommittedOffset, Offsets};
 use crate::uncommitted::{OffsetKey, TransactionalOffset};
 
-/// What an offset costs besides its names and metadata.
+/// Memory overhead per offset, excluding names and metadata.
 const OFFSET_BYTES: usize = 160;
 
-/// Who writes within a transaction.
+/// A transactional producer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TransactionalProducer {
     pub id: i64,
     pub epoch: i16,
 }
 
-/// What a marker in the log says: the transaction of this producer is over.
+/// A transaction marker in the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct EndedTransaction {
-    /// Where the marker is in the log. A marker that was written twice may be reported when the producer's next transaction has begun,
-    /// whose records are behind it.
+    /// The marker's log offset. A duplicate marker may be reported after the producer's next
+    /// transaction has started, whose records have higher offsets.
     pub marker_offset: i64,
     pub producer_id: i64,
     pub is_commit: bool,
@@ -39,12 +39,12 @@ pub(crate) struct RunningTransactions {
 }
 
 impl RunningTransactions {
-    /// What they take in memory.
+    /// Returns the estimated memory use.
     pub(crate) fn bytes(&self) -> usize {
         self.bytes
     }
 
-    /// Takes an offset whose record is committed. It takes the place of an older one of the same transaction.
+    /// Stores an offset once its record is committed, replacing any earlier one in the transaction.
     pub(crate) fn put(&mut self, offset: TransactionalOffset) {
         self.remove(offset.producer_id, offset.key());
         self.bytes += size(offset.key(), &offset.committed);
@@ -54,7 +54,7 @@ impl RunningTransactions {
         self.groups.entry(group).or_default().insert(producer_id);
     }
 
-    /// A marker is committed: takes out the offsets that the producer has written before it.
+    /// Removes the offsets that the producer wrote before a committed marker.
     pub(crate) fn end(
         &mut self,
         ended: &EndedTransaction,
@@ -78,19 +78,18 @@ impl RunningTransactions {
         keys.into_iter().filter_map(take).collect()
     }
 
-    /// A tombstone is committed: it counts for the offsets of all transactions before it.
+    /// Applies a committed tombstone to all open transactions.
     pub(crate) fn forget(&mut self, key: OffsetKey<'_>) {
         for producer in self.groups.get(key.0).cloned().unwrap_or_default() {
             self.remove(producer, key);
         }
     }
 
-    /// Whether a transaction has an offset of this group.
     pub(crate) fn has_group(&self, group: &str) -> bool {
         self.groups.contains_key(group)
     }
 
-    /// The partitions for which transactions have committed offsets of a group.
+    /// Returns the group's partitions with pending offsets.
     pub(crate) fn partitions(&self, group: &str) -> impl Iterator<Item = (&str, i32)> {
         let producers = self.groups.get(group).into_iter().flatten();
         let offsets = producers.filter_map(move |id| self.transactions.get(id)?.get(group));
@@ -100,7 +99,7 @@ impl RunningTransactions {
         })
     }
 
-    /// All offsets, with who committed them.
+    /// Iterates over all offsets with their producer ids.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (i64, OffsetKey<'_>, &CommittedOffset)> {
         self.transactions.iter().flat_map(|(id, transaction)| {
             let groups = transaction.iter();
@@ -114,7 +113,6 @@ impl RunningTransactions {
         })
     }
 
-    /// The groups that have offsets here.
     pub(crate) fn groups(&self) -> impl Iterator<Item = &Str> {
         self.groups.keys()
     }
@@ -140,7 +138,6 @@ impl RunningTransactions {
     }
 }
 
-/// What an offset takes in memory, roughly.
 fn size((group, topic, _): OffsetKey<'_>, committed: &CommittedOffset) -> usize {
     OFFSET_BYTES + group.len() + topic.len() + committed.metadata.len()
 }

@@ -9,22 +9,18 @@ use crate::record::{self, Entry};
 use crate::streams;
 use crate::transactional::EndedTransaction;
 
-/// What a record says that counts here.
+/// A decoded log record.
 #[derive(Debug)]
 pub(crate) enum Logged {
-    /// About an offset, or a group of the classic protocol.
+    /// An offset or classic group record.
     Entry(Entry),
-    /// About the consumer group of this id.
     Consumer(Str, Change),
-    /// About the streams group of this id.
     Streams(Str, streams::Change),
-    /// An offset that counts when its transaction is committed.
+    /// An offset that takes effect when its transaction commits.
     Transactional(TransactionalOffset),
-    /// A marker.
     Ended(EndedTransaction),
 }
 
-/// An offset that was committed within the transaction of a producer.
 #[derive(Debug)]
 pub(crate) struct TransactionalOffset {
     pub(crate) producer_id: i64,
@@ -41,7 +37,8 @@ impl TransactionalOffset {
 }
 
 impl Logged {
-    /// Reads a record; with the id of its producer if it was written within a transaction. Only offsets wait for the end of that.
+    /// Decodes a record, given its producer id if transactional. Only offsets are deferred until
+    /// the transaction ends.
     pub(crate) fn read(
         (key, value): (&Bytes, Option<&Bytes>),
         log_offset: i64,
@@ -68,7 +65,6 @@ impl Logged {
         })
     }
 
-    /// The group that it is about.
     pub(crate) fn group(&self) -> Option<&Str> {
         match self {
             Self::Entry(Entry::Offset { group, .. } | Entry::Group { group, .. })
@@ -80,9 +76,10 @@ impl Logged {
     }
 }
 
-/// What was appended to a partition of `__consumer_offsets` and is not committed yet, in the order of the log.
+/// The uncommitted records of a `__consumer_offsets` partition, in log order.
 ///
-/// Decisions count it, because the next record lands behind it. Answers do not: it may be lost with its leader.
+/// Updates see them, because new records follow them. Responses do not, because a failover may lose
+/// them.
 #[derive(Debug, Default)]
 pub(crate) struct Uncommitted {
     /// By offset in the log.
@@ -97,19 +94,18 @@ impl Uncommitted {
         self.entries.push_back((log_offset, entry));
     }
 
-    /// Takes out the oldest entry, if it lies before this offset.
+    /// Pops the oldest entry if it is before `end_offset`.
     pub(crate) fn pop_before(&mut self, end_offset: i64) -> Option<Logged> {
         let oldest = self.entries.pop_front_if(|(log_offset, _)| *log_offset < end_offset);
         oldest.map(|(_, entry)| entry)
     }
 
-    /// What is said about a group, the oldest first.
+    /// Returns a group's entries, oldest first.
     pub(crate) fn of_group(&self, id: &str) -> impl Iterator<Item = &Logged> {
         let all = self.entries.iter().map(|(_, entry)| entry);
         all.filter(move |entry| entry.group().is_some_and(|group| *group == *id))
     }
 
-    /// The offsets that were committed within transactions.
     pub(crate) fn transactional(&self) -> impl Iterator<Item = &TransactionalOffset> {
         self.entries.iter().filter_map(|(_, entry)| match entry {
             Logged::Transactional(offset) => Some(offset),
@@ -117,7 +113,6 @@ impl Uncommitted {
         })
     }
 
-    /// The markers.
     pub(crate) fn ended(&self) -> impl Iterator<Item = &EndedTransaction> {
         self.entries.iter().filter_map(|(_, entry)| match entry {
             Logged::Ended(ended) => Some(ended),
@@ -125,7 +120,7 @@ impl Uncommitted {
         })
     }
 
-    /// The newest record of each offset that was not committed within a transaction; `None`: a tombstone.
+    /// Returns the latest non-transactional record per offset key. `None` is a tombstone.
     pub(crate) fn newest(&self) -> HashMap<OffsetKey<'_>, Option<&CommittedOffset>> {
         let mut newest = HashMap::new();
         for (_, entry) in &self.entries {

@@ -9,7 +9,7 @@ use crate::controller::ConfigSchema;
 use crate::node::{Founding, Limits, NodeConfig, OpenError, QuorumNode};
 
 impl QuorumNode {
-    /// As [`QuorumNode::open`], with other sizes.
+    /// Like [`QuorumNode::open`], with custom limits.
     ///
     /// # Errors
     /// As [`QuorumNode::open`].

@@ -1,4 +1,4 @@
-//! Who a data folder belongs to: Kafka's `meta.properties`.
+//! The identity of a data directory, stored in Kafka's `meta.properties`.
 
 mod further;
 mod version;
@@ -13,83 +13,73 @@ use crate::controller::Entropy;
 use crate::node::folder::{self, Contents};
 pub(crate) use version::FolderVersion;
 
-/// The file's name in the data folder (Kafka's).
+/// The name of the identity file in the data directory.
 pub const FILE_NAME: &str = "meta.properties";
-/// The folder of the metadata log in the data folder.
+/// The subdirectory that holds the metadata log.
 pub const METADATA_DIR: &str = "__cluster_metadata";
 
-/// What to do with a node whose metadata cannot be used any more. An emptied folder or an older copy under the same directory id
-/// would pass for the replica that has promised what is lost.
+/// Recovery advice for unusable metadata. An emptied or restored directory must not keep its id, or
+/// it would be mistaken for the replica that acknowledged the lost data.
 pub(crate) const JOIN_ANEW: &str = "rejoin the node: give it an empty data directory, or remove meta.properties and \
  __cluster_metadata from this one (both, so that it gets a new directory id), and start it with \
  --join-only; if it was a voter, remove that voter and add the new one. Restore a backup only if \
  no other node has the metadata, and then restore the whole directory";
 
-/// Who a data folder belongs to.
+/// The identity of a data directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Identity {
-    /// The cluster; given once, when the cluster begins.
+    /// The cluster id, assigned once at cluster creation.
     pub cluster_id: String,
     /// The node.
     pub node_id: i32,
-    /// This folder.
+    /// The directory id.
     pub directory_id: Uuid,
 }
 
-/// The folder is not this node's.
+/// An error reading or validating a directory's identity.
 #[derive(Debug, Error)]
 pub enum IdentityError {
-    /// The disk refused.
     #[error("data directory: {0}")]
     Disk(#[from] DiskError),
-    /// The folder belongs to another cluster.
     #[error(
         "{} belongs to cluster {found}, but this node is configured for cluster {wanted}; use \
          another data directory or correct the cluster id",
         dir.display()
     )]
     OtherCluster {
-        /// The folder.
         dir: PathBuf,
-        /// Cluster id in the folder.
+        /// Cluster id in the directory.
         found: String,
         /// Cluster id in the configuration.
         wanted: String,
     },
-    /// The folder belongs to another node.
     #[error(
         "{} belongs to node {found}, but this is node {wanted}; give each node a separate data directory",
         dir.display()
     )]
     OtherNode {
-        /// The folder.
         dir: PathBuf,
-        /// Node id in the folder.
+        /// Node id in the directory.
         found: i32,
         /// Node id in the configuration.
         wanted: i32,
     },
-    /// There is data, but nothing that says whose.
+    /// The directory has data but no identity file.
     #[error("{} has a metadata log but no {FILE_NAME}: restore that file, or {JOIN_ANEW}", .0.display())]
     Missing(PathBuf),
-    /// The folder is known to the cluster, but what its node has promised is gone.
+    /// The directory has an identity, but its metadata is missing.
     #[error("{} has its {FILE_NAME}, but not its metadata log and vote ({METADATA_DIR}): {JOIN_ANEW}", .0.display())]
     MetadataGone(PathBuf),
-    /// The file cannot be understood.
     #[error("{}: {why}", path.display())]
-    Malformed {
-        /// The file.
-        path: PathBuf,
-        /// What is wrong.
-        why: String,
-    },
+    Malformed { path: PathBuf, why: String },
 }
 
 impl Identity {
-    /// Reads the folder's identity and checks it; a new folder gets one: the cluster id that is wanted, or a new one.
+    /// Reads and validates the directory's identity. A new directory gets the configured cluster id
+    /// or a generated one.
     ///
-    /// A new folder gets its metadata folder first, and both in one step each. So an identity without metadata is always a loss,
-    /// and a start that was interrupted anywhere is simply repeated.
+    /// The metadata directory is created before the identity, each atomically. An identity without
+    /// metadata therefore always means data loss, and an interrupted start can be retried.
     ///
     /// # Errors
     /// See [`IdentityError`].
@@ -127,10 +117,10 @@ impl Identity {
         Ok(identity)
     }
 
-    /// Whether the folder has an identity already.
+    /// Returns whether the directory has an identity.
     ///
     /// # Errors
-    /// The disk refuses.
+    /// If a disk operation fails.
     pub fn exists(disk: &dyn Disk, dir: &Path) -> Result<bool, IdentityError> {
         Ok(disk.exists(&dir.join(FILE_NAME))?)
     }
@@ -161,7 +151,8 @@ impl Identity {
     }
 }
 
-/// Makes the folder's own name durable, and those above it. Folders that cannot be opened were not made by us.
+/// Syncs the directory entries of `dir` and its ancestors. Skips those that cannot be opened, since
+/// we did not create them.
 fn sync_names_of(disk: &dyn Disk, dir: &Path) {
     for above in dir.ancestors().skip(1) {
         let above = if above.as_os_str().is_empty() { Path::new(".") } else { above };
@@ -225,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn is_given_once_and_kept() {
+    fn identity_is_stable() {
         let dir = TempDir::new().unwrap();
         let first = establish(&dir, 3, None).unwrap();
         assert_eq!(first.cluster_id.len(), 22);
@@ -233,9 +224,9 @@ mod tests {
         assert_eq!(establish(&dir, 3, Some(&first.cluster_id)).unwrap(), first);
     }
 
-    /// The replica would vote again, and for a log without what it has acknowledged.
+    /// The replica could vote twice, and for a log that lacks records it acknowledged.
     #[test]
-    fn an_identity_without_its_metadata_is_refused() {
+    fn rejects_identity_without_metadata() {
         let dir = TempDir::new().unwrap();
         establish(&dir, 0, Some("c")).unwrap();
         let metadata = dir.path().join(METADATA_DIR);
@@ -245,15 +236,15 @@ mod tests {
         assert!(gone.to_string().contains("new directory id"), "{gone}");
         fs::create_dir(&metadata).unwrap();
         assert!(matches!(establish(&dir, 0, Some("c")), Err(IdentityError::MetadataGone(_))));
-        // What the message advises.
+        // Follow the advice in the error.
         fs::remove_dir(&metadata).unwrap();
         fs::remove_file(dir.path().join(FILE_NAME)).unwrap();
         establish(&dir, 0, Some("c")).unwrap();
     }
 
-    /// The released version wrote the state with its first epoch only.
+    /// The released version wrote the quorum state only at its first epoch.
     #[test]
-    fn an_empty_log_of_a_node_that_never_voted_is_its_metadata() {
+    fn accepts_empty_log_of_node_that_never_voted() {
         let dir = TempDir::new().unwrap();
         let first = establish(&dir, 0, Some("c")).unwrap();
         let metadata = dir.path().join(METADATA_DIR);
@@ -262,7 +253,8 @@ mod tests {
         assert_eq!(establish(&dir, 0, Some("c")).unwrap(), first);
     }
 
-    /// Wherever a first start ends, by a kill or a power failure, the next one succeeds, and what was promised stays.
+    /// After a kill or power failure at any point, the next start succeeds with durable state
+    /// intact.
     #[test]
     fn a_first_start_may_be_interrupted_anywhere() {
         let at = Path::new("/volume/data");
@@ -289,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn another_cluster_or_node_is_refused() {
+    fn rejects_wrong_cluster_or_node() {
         let dir = TempDir::new().unwrap();
         establish(&dir, 3, Some("mine")).unwrap();
         let error = establish(&dir, 3, Some("other")).unwrap_err();
@@ -299,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn data_without_identity_and_bad_files_are_refused() {
+    fn rejects_missing_or_malformed_identity() {
         let dir = TempDir::new().unwrap();
         fs::create_dir(dir.path().join(METADATA_DIR)).unwrap();
         assert!(matches!(establish(&dir, 0, None), Err(IdentityError::Missing(_))));

@@ -1,32 +1,34 @@
-//! The cluster's metadata: what is in it, who may change it, and where it is kept.
+//! Cluster metadata: its records, the controller and the replicated log.
 //!
-//! | module | what |
+//! | module | purpose |
 //! |---|---|
-//! | [`record`] | [`MetadataRecord`]: the smallest change; how records are written as bytes |
-//! | [`image`] | [`MetadataImage`]: everything that the records applied so far say; cheap to clone, never changed in place |
-//! | [`controller`] | [`Controller`]: decides requests (create a topic, alter a config, …): image + command → records and an answer, or a typed refusal |
-//! | [`safety`] | which brokers may stop now, and what says no |
-//! | [`balance`] | which partitions should move where: off brokers that go, on to brokers that came |
+//! | [`record`] | [`MetadataRecord`]: a single change and its encoding |
+//! | [`image`] | [`MetadataImage`]: the immutable, cheaply cloned result of applying records |
+//! | [`controller`] | [`Controller`]: turns a command into records and a response, or a typed error |
+//! | [`safety`] | checks whether brokers can be stopped safely |
+//! | [`balance`] | plans partition reassignments |
 //! | [`features`] | which features and levels this version supports |
-//! | [`log`] | [`MetadataLog`]: keeps the records durably on a [`storage::disk::Disk`], replays, cuts and compacts them |
-//! | [`raft`] | [`raft::Raft`]: who leads, and what of the log is committed; without I/O |
-//! | [`node`] | [`QuorumNode`]: joins them all; what the broker and the simulation run |
-//! | `paged_map` | [`PagedMap`]: lets an image share with the one before it the topics that have not changed |
-//! | [`places`] | where a node may be that has moved |
-//! | [`identity`] | cluster id and node id of a data folder, so that a node never joins the wrong cluster |
+//! | [`log`] | [`MetadataLog`]: stores, replays, truncates and compacts records on a [`storage::disk::Disk`] |
+//! | [`raft`] | [`raft::Raft`]: leader election and commit tracking, without I/O |
+//! | [`node`] | [`QuorumNode`]: combines these for the broker and the simulation |
+//! | `paged_map` | [`PagedMap`]: shares unchanged topics between images |
+//! | [`places`] | candidate addresses of a node that has moved |
+//! | [`identity`] | a data directory's cluster and node id, which prevent joining the wrong cluster |
 //!
-//! # What it must not know
-//! Clients, sockets, threads, the wall clock. Randomness enters as a parameter ([`controller::Entropy`]).
+//! # Boundaries
+//! This crate must not depend on clients, sockets, threads or the wall clock. Randomness is a
+//! parameter ([`controller::Entropy`]).
 //!
 //! # Invariants
-//! - The image is a function of the records alone: replaying the log gives the same image, on every node.
-//! - The records of one command are one frame of the log: after a crash all of them are there, or none; a follower has all
-//!   of them, or none.
-//! - Nothing is answered before its records are committed, and the image with them is published ([`node`]).
-//! - An epoch has one leader at most, a leader has everything that is committed, and nothing that is committed is ever cut
-//!   off ([`raft`] says why).
-//! - An offset counts records since the cluster began, the quorum's own among them.
-//! - A deleted topic's id is never given again; producer id blocks are never given twice.
+//! - The image is a function of the records alone: replaying the log gives the same image, on every
+//!   node.
+//! - A command's records form one frame, which is persisted and replicated atomically.
+//! - A response is sent only after its records are committed and their image is published
+//!   ([`node`]).
+//! - An epoch has at most one leader, the leader has all committed records, and these are never
+//!   truncated (see [`raft`]).
+//! - Offsets count all records since cluster creation, including Raft control records.
+//! - Topic ids and producer id blocks are never reused.
 
 pub mod balance;
 mod compat;

@@ -8,13 +8,13 @@ use std::borrow::Borrow;
 use std::fmt;
 use std::sync::Arc;
 
-/// Most entries of a page.
+/// Maximum entries per page.
 const PAGE: usize = 128;
 
 /// Sorted by key, and never empty.
 type Page<K, V> = Arc<Vec<(K, V)>>;
 
-/// A sorted map in pages. A clone counts a reference to each page, and a change of it copies one page.
+/// A sorted copy-on-write map. Clones share pages, and an update copies one page.
 #[derive(Clone)]
 pub struct PagedMap<K, V> {
     pages: Vec<Page<K, V>>,
@@ -22,22 +22,22 @@ pub struct PagedMap<K, V> {
 }
 
 impl<K, V> PagedMap<K, V> {
-    /// How many entries there are.
+    /// Returns the number of entries.
     pub fn len(&self) -> usize {
         self.len
     }
 
-    /// Whether there is no entry.
+    /// Returns whether the map is empty.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// All values, by their keys.
+    /// Iterates over the values in key order.
     pub fn values(&self) -> impl ExactSizeIterator<Item = &V> {
         Counted { items: self.entries().map(|(_, value)| value), left: self.len }
     }
 
-    /// The value of a key.
+    /// Returns the value for `key`.
     pub fn get<Q: Ord + ?Sized>(&self, key: &Q) -> Option<&V>
     where
         K: Borrow<Q>,
@@ -46,7 +46,7 @@ impl<K, V> PagedMap<K, V> {
         Some(&self.pages.get(page)?[found.ok()?].1)
     }
 
-    /// The first key that is not below `key`.
+    /// Returns the first key at or after `key`.
     pub fn key_from<Q: Ord + ?Sized>(&self, key: &Q) -> Option<&K>
     where
         K: Borrow<Q>,
@@ -59,7 +59,7 @@ impl<K, V> PagedMap<K, V> {
         self.pages.iter().flat_map(|page| page.iter())
     }
 
-    /// The page that has the key or would get it, and its place there.
+    /// Returns the key's page and its position or insertion point.
     fn find<Q: Ord + ?Sized>(&self, key: &Q) -> (usize, Result<usize, usize>)
     where
         K: Borrow<Q>,
@@ -72,7 +72,7 @@ impl<K, V> PagedMap<K, V> {
 }
 
 impl<K: Ord + Clone, V: Clone> PagedMap<K, V> {
-    /// The value of a key, to be changed in this map alone.
+    /// Returns a mutable reference to the value, copying its page if shared.
     pub fn get_mut<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
     where
         K: Borrow<Q>,
@@ -141,7 +141,7 @@ impl<K: fmt::Debug, V: fmt::Debug> fmt::Debug for PagedMap<K, V> {
     }
 }
 
-/// Items whose number is known.
+/// An iterator with a known length.
 struct Counted<I> {
     items: I,
     left: usize,

@@ -1,40 +1,40 @@
-//! Where nodes may be: [`Places`].
+//! Candidate addresses of nodes: [`Places`].
 //!
-//! | who says it | why it may be wrong |
+//! | source | why it may be wrong |
 //! |---|---|
-//! | the node itself, in its requests to this one | any process may say that it is that node |
-//! | the metadata: how a broker has registered | the broker has moved and leads the quorum: nobody else has its new registration |
-//! | the configuration (`controller.quorum.voters`) | it names those that began the cluster, for ever |
-//! | another node | it may know less than this one |
+//! | the node's requests | any process can claim to be that node |
+//! | its registration in the metadata | it moved and leads the quorum, so no other node has the new registration |
+//! | `controller.quorum.voters` | it only ever lists the initial voters |
+//! | another node | its information may be stale |
 //!
-//! The quorum's messages look for a node at all of them, because their answers say who gives them: at an old address another node
-//! may listen by now. Where the node itself has answered, all other requests go as well.
+//! Quorum messages try all addresses. Another node may now listen at an old one, but their
+//! responses identify the responder. Other requests then use the confirmed address.
 //!
-//! When all voters have moved, nobody has a new registration. One that knows where another is asks it for its vote, and that one
-//! knows from the request where the first is.
+//! If all voters have moved, none has the new registrations. A voter that can reach another
+//! requests its vote, which reveals the sender's address.
 
 use std::collections::HashMap;
 
 /// Host and port.
 pub type Address = (String, u16);
 
-/// Nodes whose addresses are taken from messages: as many as a leader keeps account of.
+/// Maximum nodes with addresses learned from messages, equal to the leader's replica limit.
 const MAX_NODES: usize = crate::raft::MAX_REPLICAS;
 
-/// What is known of the nodes' addresses.
+/// The known addresses of nodes.
 #[derive(Debug, Clone, Default)]
 pub struct Places {
     registered: HashMap<i32, Address>,
     configured: HashMap<i32, Address>,
     suggested: HashMap<i32, Address>,
-    /// Where nodes say that they are.
+    /// Addresses announced by the nodes themselves.
     announced: HashMap<i32, Address>,
-    /// Where nodes have answered that are not where the metadata or the configuration has them.
+    /// Confirmed addresses that differ from the metadata or configuration.
     found: HashMap<i32, Address>,
 }
 
 impl Places {
-    /// All places at which a node may be, the likeliest first.
+    /// Returns a node's candidate addresses, most likely first.
     pub fn all(&self, node: i32) -> Vec<Address> {
         let mut all: Vec<Address> = Vec::new();
         let expected = [&self.found, &self.announced, &self.registered];
@@ -44,8 +44,8 @@ impl Places {
         all
     }
 
-    /// All places, in the order in which the attempt with this number asks for a vote there, from 0. Each begins with another one, so
-    /// that a stranger who listens at the first keeps nobody from the others.
+    /// Returns all addresses, rotated by the zero-based `attempt` so that a wrong listener at the
+    /// first cannot block the rest.
     pub fn for_vote(&self, node: i32, attempt: u32) -> Vec<Address> {
         let mut all = self.all(node);
         let first = (attempt as usize).checked_rem(all.len()).unwrap_or(0);
@@ -53,25 +53,25 @@ impl Places {
         all
     }
 
-    /// The one place from which the attempt with this number fetches, from 0. The first two are the same: two refusals in a row say
-    /// that the node's process has ended.
+    /// Returns the address for a zero-based fetch attempt. The first two are the same, because
+    /// "connection refused" twice in a row indicates a dead process.
     pub fn for_fetch(&self, node: i32, attempt: u32) -> Option<Address> {
         self.for_vote(node, attempt.saturating_sub(1)).into_iter().next()
     }
 
-    /// The place for requests whose answers do not say who gives them.
+    /// Returns the address for requests whose responses do not identify the responder.
     pub fn likeliest(&self, node: i32) -> Option<&Address> {
         let known = self.found.get(&node).or_else(|| self.expected(node));
         known.or_else(|| self.announced.get(&node)).or_else(|| self.suggested.get(&node))
     }
 
-    /// Where the metadata and the configuration have the other nodes, as far as this one, `own`, is concerned.
+    /// Returns the registered and configured addresses of all nodes except `own`.
     pub fn of_others(&self, own: i32) -> Vec<Address> {
         let all = self.registered.iter().chain(&self.configured);
         all.filter(|(node, _)| **node != own).map(|(_, place)| place.clone()).collect()
     }
 
-    /// Where the metadata has a broker.
+    /// Returns a broker's registered address.
     pub fn registered(&self, node: i32) -> Option<&Address> {
         self.registered.get(&node)
     }
@@ -80,12 +80,12 @@ impl Places {
         self.registered.get(&node).or_else(|| self.configured.get(&node))
     }
 
-    /// Replaces what the configuration says.
+    /// Replaces the configured addresses.
     pub fn configure(&mut self, nodes: HashMap<i32, Address>) {
         self.configured = nodes;
     }
 
-    /// Replaces what the metadata says. It knows of a later move than whoever has found the node elsewhere.
+    /// Replaces the registered addresses. A new registration supersedes a discovered address.
     pub fn register(&mut self, nodes: HashMap<i32, Address>) {
         let before = std::mem::replace(&mut self.registered, nodes);
         for of in [&mut self.found, &mut self.announced] {
@@ -93,7 +93,7 @@ impl Places {
         }
     }
 
-    /// Another node says where this one is. Of more than a thousand nodes that is not remembered.
+    /// Records an address reported by another node, for up to 1,000 nodes.
     pub fn suggest(&mut self, node: i32, place: Address) {
         if has_room(&self.suggested, node) {
             self.suggested.insert(node, place);
@@ -105,8 +105,8 @@ impl Places {
         self.announced.get(&node) == Some(place) || !has_room(&self.announced, node)
     }
 
-    /// The node itself says where it is; of more than a thousand nodes that is not remembered. Gives the place that it has left, if it
-    /// said another one before.
+    /// Records a node's self-reported address, for up to 1,000 nodes. Returns the previous one if
+    /// it changed.
     pub fn announce(&mut self, node: i32, place: Address) -> Option<Address> {
         if self.is_announced(node, &place) {
             return None;
@@ -118,7 +118,7 @@ impl Places {
         left
     }
 
-    /// The node itself has answered there.
+    /// Records that the node responded at `place`.
     pub fn answered(&mut self, node: i32, place: &Address) {
         if self.is_expected(node, place) {
             self.found.remove(&node);
@@ -136,13 +136,13 @@ impl Places {
         }
     }
 
-    /// Whether it is the first place of all without being remembered as found.
+    /// Returns whether `place` ranks first even without being confirmed.
     fn is_expected(&self, node: i32, place: &Address) -> bool {
         let elsewhere = self.announced.get(&node).is_some_and(|announced| announced != place);
         self.expected(node) == Some(place) && !elsewhere
     }
 
-    /// The node cannot be reached there.
+    /// Records that the node is unreachable at `place`.
     pub fn failed(&mut self, node: i32, place: &Address) {
         if self.found.get(&node) == Some(place) {
             self.found.remove(&node);
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_is_expected_where_it_has_registered_and_looked_for_everywhere() {
+    fn prefers_registered_address_and_tries_all() {
         let mut places = Places::default();
         assert_eq!((places.all(7), places.likeliest(7)), (vec![], None));
         for (host, say) in [
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn where_a_node_has_answered_it_is_until_it_is_reached_no_more_or_registers_anew() {
+    fn keeps_confirmed_address_until_failure_or_reregistration() {
         let mut places = Places::default();
         places.register(of("old"));
         places.suggest(7, at("new"));
@@ -203,9 +203,9 @@ mod tests {
         assert_eq!(places.all(7), [at("newest")], "what others said is forgotten");
     }
 
-    /// What a node says of itself is newer than its registration, but only its answer shows that it is true.
+    /// An announced address is newer than the registration, but only a response confirms it.
     #[test]
-    fn a_node_that_says_where_it_is_is_looked_for_there_first() {
+    fn tries_announced_address_first() {
         let mut places = Places::default();
         places.register(of("old"));
         assert_eq!(places.announce(7, at("new")), None);
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn each_attempt_begins_at_another_place() {
+    fn attempts_rotate_addresses() {
         let mut places = Places::default();
         assert_eq!((places.for_vote(7, 3), places.for_fetch(7, 3)), (vec![], None));
         places.register(of("old"));
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn strangers_are_not_remembered_without_end() {
+    fn bounds_addresses_of_unknown_nodes() {
         for say in [
             |places: &mut Places, node: i32| places.suggest(node, at("x")),
             |places: &mut Places, node: i32| drop(places.announce(node, at("x"))),

@@ -1,12 +1,11 @@
 //! The records of the metadata log.
 //!
-//! # Form on disk
-//! JSON, one array of records a frame (the frame has length, checksum and format version: see [`crate::log`]).
-//! Metadata changes come with administrators' actions, not with records of data, so their size and speed hardly count;
-//! what counts is that a person can read the log in an emergency and that a newer version can add a field:
-//! a field that is added later must have a `serde(default)`. A record of an unknown type is an error, not skipped:
-//! a node that cannot understand a change must not serve as if it had not happened. Changes that older versions must not
-//! misread get a new record type (and, once there are several nodes, a feature level).
+//! # On-disk format
+//! Each frame holds a JSON array of records (see [`crate::log`] for length, checksum and version).
+//! Metadata changes are rare, so size and speed matter less than extensibility and being readable
+//! in an emergency. New fields must have `serde(default)`. An unknown record type is an error,
+//! because a node must not ignore a change it cannot understand. Changes that older versions must
+//! not misread need a new record type and, with several nodes, a feature level.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +19,7 @@ use crate::uuid_text;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type")]
 pub enum MetadataRecord {
-    /// A topic exists from now on (its partitions follow in the same frame).
+    /// Creates a topic. Its partitions follow in the same frame.
     Topic {
         /// 1 to 249 characters of `[a-zA-Z0-9._-]`.
         name: String,
@@ -28,11 +27,11 @@ pub enum MetadataRecord {
         #[serde(with = "uuid_text")]
         topic_id: Uuid,
     },
-    /// A partition exists from now on, with this state.
+    /// Creates a partition.
     Partition(PartitionRecord),
-    /// What changed in a partition; fields that are `None` stay.
+    /// Updates a partition. `None` fields are unchanged.
     PartitionChange(PartitionChange),
-    /// A topic, its partitions and its configs are gone.
+    /// Deletes a topic with its partitions and configs.
     RemoveTopic {
         /// The topic.
         #[serde(with = "uuid_text")]
@@ -40,7 +39,7 @@ pub enum MetadataRecord {
     },
     /// A dynamic config was set (`value`) or went back to its default (`None`).
     Config {
-        /// What the config belongs to.
+        /// The configured resource.
         resource: ConfigResource,
         /// Kafka's key.
         key: String,
@@ -49,14 +48,14 @@ pub enum MetadataRecord {
     },
     /// A broker (re)started and may be given replicas.
     RegisterBroker(BrokerRecord),
-    /// A broker is gone for good.
+    /// Removes a broker permanently.
     UnregisterBroker {
         /// Its node id.
         broker_id: i32,
     },
-    /// What changed in a broker's registration; fields that are `None` stay.
+    /// Updates a broker's registration. `None` fields are unchanged.
     BrokerChange(BrokerChange),
-    /// Producer ids below this one are given away.
+    /// Allocates producer ids.
     ProducerIds {
         /// The first id that is still free.
         next_producer_id: i64,
@@ -68,15 +67,15 @@ pub enum MetadataRecord {
         /// Its level.
         level: i16,
     },
-    /// A leader of the metadata quorum began its epoch. Changes nothing in the image, but counts as a record: when it is
-    /// committed, so is everything before it (Raft's no-op).
+    /// Raft's no-op at the start of a leader epoch. It occupies an offset, and committing it
+    /// commits all earlier records.
     LeaderChange {
         /// Node id of the leader.
         leader: i32,
         /// Its epoch.
         epoch: i32,
     },
-    /// Who votes in the metadata quorum from here on (KIP-853). Alone in its frame; nothing in the image changes.
+    /// Sets the quorum's voters (KIP-853). It is alone in its frame and does not affect the image.
     Voters {
         /// All voters, by node id.
         voters: Vec<Voter>,
@@ -97,28 +96,29 @@ pub struct PartitionRecord {
     pub isr: Vec<i32>,
     /// Leader's node id, -1 when there is none.
     pub leader: i32,
-    /// Raised with every change of leader.
+    /// Incremented on every leader change.
     pub leader_epoch: i32,
-    /// Raised with every change of the partition.
+    /// Incremented on every change.
     pub partition_epoch: i32,
-    /// Eligible leader replicas (KIP-966): outside the ISR, yet sure to hold everything that was committed.
+    /// Eligible leader replicas (KIP-966): outside the ISR but holding all committed records.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub elr: Vec<i32>,
-    /// The last ones that were eligible when an unclean stop took them out of `isr` and `elr`.
+    /// The last eligible replicas, removed from `isr` and `elr` by an unclean shutdown.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub last_known_elr: Vec<i32>,
-    /// Replicas that have lost their log, and were not in sync since: a part of `replicas`.
+    /// The subset of `replicas` that lost their log and have not caught up.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub emptied_replicas: Vec<i32>,
-    /// Replicas that a reassignment adds; a part of `replicas`.
+    /// The subset of `replicas` that a reassignment adds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub adding_replicas: Vec<i32>,
-    /// Replicas that a reassignment takes away when it is complete; a part of `replicas`.
+    /// The subset of `replicas` that a reassignment removes on completion.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub removing_replicas: Vec<i32>,
 }
 
-/// A change of a partition: raises the partition epoch by one, and the leader epoch when `leader` is given.
+/// A change of a partition: raises the partition epoch by one, and the leader epoch when `leader`
+/// is given.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PartitionChange {
     /// Its topic.
@@ -147,13 +147,13 @@ pub struct PartitionChange {
     /// New replicas being added.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub adding_replicas: Option<Vec<i32>>,
-    /// New replicas being taken away.
+    /// New list of replicas being removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub removing_replicas: Option<Vec<i32>>,
 }
 
 impl PartitionChange {
-    /// A change of a partition that changes nothing yet.
+    /// Creates an empty change.
     pub fn of(topic_id: Uuid, partition: i32) -> Self {
         Self { topic_id, partition, ..Self::default() }
     }
@@ -164,35 +164,35 @@ impl PartitionChange {
 pub struct BrokerRecord {
     /// Node id, from 0.
     pub broker_id: i32,
-    /// Raised with every registration of any broker.
+    /// Increases with every registration in the cluster.
     pub broker_epoch: i64,
-    /// Where clients reach it.
+    /// The advertised host.
     pub host: String,
-    /// Where clients reach it.
+    /// The advertised port.
     pub port: u16,
     /// Failure domain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rack: Option<String>,
-    /// Registered, but not to be given leaderships.
+    /// Whether the broker is excluded from leadership.
     #[serde(default)]
     pub fenced: bool,
-    /// This life of the broker's process; zero in registrations of the first versions.
+    /// Identifies this run of the process. Zero in records from early versions.
     #[serde(default, with = "uuid_text")]
     pub incarnation_id: Uuid,
-    /// The broker's data folder; zero in registrations of the first versions.
+    /// The data directory's id. Zero in records from early versions.
     #[serde(default, with = "uuid_text")]
     pub directory_id: Uuid,
-    /// About to stop: gives its leaderships away and gets no new ones.
+    /// Whether the broker is shutting down and giving up its leaderships.
     #[serde(default)]
     pub in_controlled_shutdown: bool,
-    /// The oldest registration that the broker's folder may remember without having lost anything: the last under which it
-    /// was let in. Missing: this registration.
+    /// The last unfenced epoch, which is the oldest stored epoch that implies no data loss.
+    /// Defaults to this registration's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub whole_since: Option<i64>,
-    /// Its log directory takes no writes (KIP-858): what it holds can be read, and that is all.
+    /// Whether its log directory is read-only (KIP-858).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub log_dir_offline: bool,
-    /// The highest level of each feature that it supports; empty in registrations that an earlier version has taken.
+    /// The maximum supported feature levels. Empty if registered by an earlier version.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub features: BTreeMap<String, i16>,
 }
@@ -202,20 +202,20 @@ pub struct BrokerRecord {
 pub struct BrokerChange {
     /// Node id.
     pub broker_id: i32,
-    /// The registration that is meant.
+    /// The epoch of the registration to change.
     pub broker_epoch: i64,
-    /// Whether it may be given leaderships.
+    /// Whether it is excluded from leadership.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fenced: Option<bool>,
     /// Whether it is about to stop.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub in_controlled_shutdown: Option<bool>,
-    /// Whether its log directory takes no writes.
+    /// Whether its log directory is unwritable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log_dir_offline: Option<bool>,
 }
 
-/// What a dynamic config belongs to (Kafka's resource types that have configs).
+/// A resource that has dynamic configs.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(tag = "kind", content = "name", rename_all = "lowercase")]
 pub enum ConfigResource {
@@ -242,9 +242,9 @@ impl std::fmt::Display for ConfigResource {
 mod tests {
     use super::*;
 
-    /// The form on disk is a promise to data folders that exist: a change here needs a new format version.
+    /// Existing data directories depend on this format. A change needs a new format version.
     #[test]
-    fn form_on_disk_stays() {
+    fn on_disk_format_is_stable() {
         let id = Uuid(*b"0123456789abcdef");
         let table = [
             (

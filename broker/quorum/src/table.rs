@@ -1,7 +1,8 @@
 //! [`Table`]: metadata that came after the first release, in records that every release can read.
 //!
-//! A row is a [`MetadataRecord::Config`] of a broker id that no broker can have. A node of the first release keeps such rows in its
-//! image and its snapshots without knowing what they mean, so none is lost while nodes of two releases run together.
+//! A row is a [`MetadataRecord::Config`] of a broker id that no broker can have. A node of the
+//! first release keeps such rows in its image and its snapshots without knowing what they mean, so
+//! none is lost while nodes of two releases run together.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -11,15 +12,10 @@ use crate::record::{ConfigResource, MetadataRecord};
 /// Rows of one kind, each with a key and a value in JSON.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Table {
-    /// The listeners of brokers.
     Endpoints = 0,
-    /// Access control lists.
     Acls = 1,
-    /// Salted hashes of users' passwords.
     Credentials = 2,
-    /// Delegation tokens.
     Tokens = 3,
-    /// Quotas of clients.
     Quotas = 4,
 }
 
@@ -27,24 +23,23 @@ impl Table {
     const ALL: [Self; 5] =
         [Self::Endpoints, Self::Acls, Self::Credentials, Self::Tokens, Self::Quotas];
 
-    /// The table that a record of this resource is a row of.
+    /// Returns the table that `resource` represents, if any.
     pub(crate) fn of(resource: &ConfigResource) -> Option<Self> {
         Self::ALL.into_iter().find(|table| table.resource() == *resource)
     }
 
-    /// The record that adds or replaces a row.
     pub(crate) fn set(self, key: String, value: &impl Serialize) -> MetadataRecord {
-        // Rows are plain structs with text keys, which JSON can always hold.
+        // Serializing plain structs with string keys cannot fail.
         let value = serde_json::to_string(value).unwrap_or_default();
         MetadataRecord::Config { resource: self.resource(), key, value: Some(value) }
     }
 
-    /// The record that removes a row.
     pub(crate) fn remove(self, key: String) -> MetadataRecord {
         MetadataRecord::Config { resource: self.resource(), key, value: None }
     }
 
-    /// The value of a row. `None` for a config that somebody gave this broker id under the first release, which took any id.
+    /// Parses a row. Returns `None` for an ordinary config set on this id in the first release,
+    /// which accepted any id.
     pub(crate) fn read<T: DeserializeOwned>(value: &str) -> Option<T> {
         serde_json::from_str(value).ok()
     }

@@ -1,4 +1,4 @@
-//! Kafka's text form of a UUID as serde sees it.
+//! Serde support for Kafka's text form of a UUID.
 
 use protocol::Uuid;
 use serde::{Deserialize, Deserializer, Serializer, de::Error};

@@ -1,13 +1,13 @@
 use std::sync::Arc;
 
-/// What the metadata says of a partition.
+/// A partition's state in the metadata.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Assignment {
     /// Leader's node id, -1 when there is none.
     pub leader: i32,
-    /// Raised with every change of leader.
+    /// Incremented on every leader change.
     pub leader_epoch: i32,
-    /// Raised with every change.
+    /// Incremented on every change.
     pub partition_epoch: i32,
     /// Node ids, the preferred leader first.
     pub replicas: Arc<[i32]>,
@@ -15,45 +15,43 @@ pub struct Assignment {
     pub isr: Arc<[i32]>,
 }
 
-/// Whether replicas that are not in sync may lead without an election that loses records (KIP-966).
+/// Whether the partition has eligible leader replicas (KIP-966).
 ///
-/// The controller keeps replicas eligible while it takes for granted that nothing is committed. The leader may know another
-/// `min.insync.replicas`, or the same one later, so it goes by what the controller has decided.
+/// The controller assumes that nothing is committed while the ELR is non-empty. The leader's
+/// `min.insync.replicas` may differ or lag, so it follows the ELR.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Eligible {
-    /// Nobody: what the in-sync replicas hold is committed.
+    /// The ELR is empty, so records replicated to the ISR are committed.
     Nobody,
-    /// The in-sync replicas have changed, and the metadata has not said yet who is eligible now: nothing is committed meanwhile.
+    /// The ISR changed and the new ELR is not yet known. Commits are paused.
     Unknown,
-    /// Somebody, as the metadata says: nothing is committed.
+    /// The ELR is non-empty, so nothing is committed.
     Somebody,
 }
 
 impl Eligible {
-    /// What is known after the controller has answered with another state than the present one: it says who is in sync, and not who is
-    /// eligible.
+    /// Returns the state after a controller response, which has the new ISR but not the ELR.
     pub(crate) fn after_answer(self, before: &[i32], after: &[i32]) -> Self {
         let somebody_left = before.iter().any(|id| !after.contains(id));
         if self == Self::Nobody && !somebody_left { Self::Nobody } else { Self::Unknown }
     }
 }
 
-/// The rules that configs set.
+/// Replication settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rules {
-    /// `min.insync.replicas`. A partition that has fewer replicas goes by their number.
+    /// `min.insync.replicas`, capped at the partition's replica count.
     pub min_insync_replicas: usize,
-    /// `log.flush.before.ack`: a replica holds a record only when it is on its disk.
+    /// `log.flush.before.ack`: only flushed records count as replicated.
     pub flush_before_ack: bool,
     /// `replica.lag.time.max.ms`: a follower that has not caught up for this long leaves the ISR.
     pub max_lag_ms: i64,
-    /// The topic is compacted: a follower may meet gaps between batches.
+    /// Whether the topic is compacted, so that batches may have offset gaps.
     pub compacted: bool,
 }
 
 impl Rules {
-    /// Fewest in-sync replicas under which records are committed, of so many replicas (KIP-966: a topic with fewer replicas
-    /// than the config asks for must stay usable).
+    /// Returns the minimum ISR capped at `replicas`, so small topics stay writable (KIP-966).
     pub(crate) fn effective_min_isr(&self, replicas: usize) -> usize {
         self.min_insync_replicas.min(replicas)
     }

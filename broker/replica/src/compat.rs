@@ -5,13 +5,12 @@ use storage::Log;
 use crate::{Assignment, Changed, Replica, Rules};
 
 impl Replica {
-    /// The replica after its log was opened: everything in the log is durable. `high_watermark` is the one that was
-    /// checkpointed last, if any.
+    /// Creates a replica from a freshly opened, durable log and its checkpointed `high_watermark`.
     ///
-    /// A replica that is alone has committed all that it has. Another knows no more than its checkpoint, whatever is in its
-    /// log: the rest may have been lost elsewhere, and be truncated here.
+    /// A sole replica treats its whole log as committed. Others trust only the checkpoint, since
+    /// later records may yet be truncated.
     ///
-    /// No replica outside the ISR counts as eligible to lead; see [`Replica::open`].
+    /// Assumes an empty ELR, see [`Replica::open`].
     #[deprecated(since = "0.2.0", note = "use `Replica::open`")]
     pub fn new(
         node_id: i32,
@@ -24,7 +23,7 @@ impl Replica {
         Self::open(node_id, log, rules, assignment, &[], high_watermark, now_ms)
     }
 
-    /// Takes what the metadata says now, when it calls no replica outside the ISR eligible to lead.
+    /// Applies a new assignment with an empty ELR.
     #[deprecated(since = "0.2.0", note = "use `Replica::assign_with_eligible`")]
     pub fn assign(&mut self, next: Assignment, now_ms: i64) -> Changed {
         self.assign_with_eligible(next, &[], now_ms)

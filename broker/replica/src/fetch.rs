@@ -5,35 +5,35 @@ use storage::log::{OffsetPosition, Read, ReadError};
 use crate::replica::Role;
 use crate::{Changed, Replica, ServeError};
 
-/// What is asked of the log.
+/// The bounds of a log read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ReadRange {
     /// First offset.
     pub offset: i64,
-    /// Most bytes.
+    /// Maximum bytes to read.
     pub max_bytes: usize,
-    /// One batch in any case (KIP-74).
+    /// Whether to return at least one batch regardless of size (KIP-74).
     pub min_one: bool,
 }
 
-/// A follower's fetch, as far as it says something of the follower.
+/// The follower state reported in a fetch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FollowerFetch {
     /// Its node id.
     pub id: i32,
-    /// The registration under which it runs (KIP-903), -1 when it does not say.
+    /// Its broker epoch (KIP-903), or -1 if not provided.
     pub broker_epoch: i64,
     /// The leader epoch that it knows.
     pub leader_epoch: i32,
-    /// It holds everything before this.
+    /// The fetch offset, which acknowledges all earlier records.
     pub offset: i64,
     /// Epoch of its last record (KIP-595), -1 without one.
     pub last_fetched_epoch: i32,
-    /// Where its log starts, -1 when it does not say.
+    /// Its log start offset, or -1 if not provided.
     pub log_start_offset: i64,
 }
 
-/// What the metadata says of a broker.
+/// A broker's registration in the metadata.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Registration {
     /// Epoch of its registration.
@@ -42,8 +42,8 @@ pub struct Registration {
     pub in_service: bool,
 }
 
-/// Where a reader's log departs from this one (KIP-595): the largest epoch not above the reader's that is known here, and
-/// where it ends.
+/// The point where a fetcher's log diverges (KIP-595): the largest local epoch not above the
+/// fetcher's, and its end offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Divergence {
     /// Leader epoch.
@@ -52,21 +52,21 @@ pub struct Divergence {
     pub end_offset: i64,
 }
 
-/// What a follower's fetch brought.
+/// The effects of a follower fetch.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Noted {
-    /// For those who wait.
+    /// Changes that wake waiters.
     pub changed: Changed,
-    /// It can join the ISR: ask for a proposal.
+    /// Whether the follower can join the ISR, so a proposal is due.
     pub may_join: bool,
-    /// Its log starts elsewhere than before: the low watermark may have moved.
+    /// Whether its log start offset changed, which may move the low watermark.
     pub start_moved: bool,
-    /// It does not know yet how far records are committed: answer at once (KIP-392).
+    /// Whether its high watermark is stale and needs an immediate response (KIP-392).
     pub has_news: bool,
 }
 
 impl Replica {
-    /// Takes a follower's fetch as its state, once a fetch (not again while it is waited for records).
+    /// Updates follower state. Call once per fetch, not again while the fetch waits for records.
     ///
     /// # Errors
     /// As [`Replica::admit_fetch`].
@@ -111,14 +111,14 @@ impl Replica {
         Ok(Noted { changed, may_join, start_moved, has_news })
     }
 
-    /// Up to where the follower's log is the same as this one. `None`: it has to be cut or begun anew first.
+    /// Returns the end of the matching prefix, or `None` if the follower must truncate or reset.
     fn held_by(&self, fetch: &FollowerFetch) -> Option<i64> {
         let in_range = (self.log.start_offset()..=self.log.end_offset()).contains(&fetch.offset);
         let same = in_range && self.divergence(fetch.last_fetched_epoch, fetch.offset).is_none();
         same.then_some(fetch.offset)
     }
 
-    /// The follower is being told this high watermark.
+    /// Records the high watermark sent to a follower.
     pub fn told(&mut self, follower: i32, high_watermark: i64) {
         if let Role::Leader(leader) = &mut self.role
             && let Some(follower) = leader.follower(follower)
@@ -127,8 +127,8 @@ impl Replica {
         }
     }
 
-    /// Replicas other than this leader that are in sync and known to hold `offset`: node id, and the offset up to which they
-    /// hold everything (KIP-392). Empty where this node does not lead.
+    /// Returns the id and end offset of each in-sync follower that has `offset` (KIP-392). Empty on
+    /// non-leaders.
     pub fn read_replicas(&self, offset: i64) -> Vec<(i32, i64)> {
         let Role::Leader(leader) = &self.role else { return Vec::new() };
         let in_sync = |id: i32| self.assignment.isr.contains(&id);
@@ -136,8 +136,8 @@ impl Replica {
         able.map(|follower| (follower.id, follower.end)).collect()
     }
 
-    /// Where the log of a reader that has fetched up to `offset`, last a record of `last_fetched_epoch` (-1: it does not
-    /// say), departs from this one; `None` when it does not.
+    /// Returns where a fetcher's log diverges, if it does. `last_fetched_epoch` is -1 if not
+    /// provided.
     pub fn divergence(&self, last_fetched_epoch: i32, offset: i64) -> Option<Divergence> {
         if last_fetched_epoch < 0 {
             return None;
@@ -152,7 +152,7 @@ impl Replica {
             .then_some(Divergence { epoch, end_offset })
     }
 
-    /// Reads what is committed: consumers.
+    /// Reads up to the high watermark, for consumers.
     ///
     /// # Errors
     /// [`ReadError`].
@@ -160,7 +160,8 @@ impl Replica {
         self.read_up_to(range, self.high_watermark)
     }
 
-    /// Reads what is committed and decided: consumers that leave out what was aborted. [`Log::aborted_between`] says what that is.
+    /// Reads up to the last stable offset, for `read_committed` consumers. [`Log::aborted_between`]
+    /// lists the aborted transactions.
     ///
     /// # Errors
     /// [`ReadError`].
@@ -168,7 +169,7 @@ impl Replica {
         self.read_up_to(range, self.last_stable())
     }
 
-    /// Reads up to the log's end: followers, and the node's own coordinators while they load.
+    /// Reads up to the log end, for followers and loading coordinators.
     ///
     /// # Errors
     /// [`ReadError`].
@@ -186,7 +187,8 @@ impl Replica {
         self.log.read(range.offset, upper, range.max_bytes, range.min_one)
     }
 
-    /// Answers OffsetForLeaderEpoch as leader: the largest known epoch not above `epoch`, and its end.
+    /// Answers OffsetForLeaderEpoch as leader: the largest known epoch not above `epoch`, and its
+    /// end.
     ///
     /// # Errors
     /// As [`Replica::serve`].

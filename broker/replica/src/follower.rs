@@ -1,8 +1,8 @@
-//! Whether a follower was away for too long to go on where it has stopped.
+//! Detects a follower that was offline too long to resume from its log end.
 //!
-//! Compaction keeps what says that a record is deleted, or how a transaction ended, for `delete.retention.ms`. Who comes for it later never
-//! learns of it: the record would be there again once this replica leads, and the transaction would run for ever. So its log begins anew, as
-//! one does whose next records retention has removed.
+//! Compaction retains tombstones and transaction markers for `delete.retention.ms`. A follower that
+//! misses them would, as leader, resurrect deleted records and leave transactions open
+//! indefinitely. Its log is therefore reset, as when it falls behind retention.
 
 use bytes::Bytes;
 use protocol::records::{Batch, BatchHeader, RecordsError, batches};
@@ -11,25 +11,25 @@ use thiserror::Error;
 
 use crate::{Changed, Divergence, Replica};
 
-/// What a follower does next.
+/// A follower's next action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NextFetch {
     /// Fetch.
     From(FetchPosition),
-    /// Flush first: a fetch would say that more is on disk than is.
+    /// Flush first, because a fetch would acknowledge unflushed records.
     AfterFlush,
-    /// It follows nobody, or its log takes no writes.
+    /// The replica has no leader to follow, or its log is unwritable.
     None,
 }
 
-/// Where a follower fetches.
+/// A follower's fetch position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FetchPosition {
     /// The leader's node id.
     pub leader: i32,
     /// Its epoch.
     pub leader_epoch: i32,
-    /// The follower's end: it holds everything before.
+    /// The follower's log end offset.
     pub offset: i64,
     /// Epoch of its last record, -1 without one.
     pub last_fetched_epoch: i32,
@@ -37,28 +37,27 @@ pub struct FetchPosition {
     pub log_start_offset: i64,
 }
 
-/// What a leader answered to a fetch at `position`.
+/// The leader's response to a fetch at `position`.
 #[derive(Debug, Clone)]
 pub struct FromLeader {
     /// The fetch.
     pub position: FetchPosition,
-    /// How far records are committed.
+    /// The leader's high watermark.
     pub high_watermark: i64,
     /// Start of the leader's log.
     pub log_start_offset: i64,
-    /// Batches; the last one may be cut off in its middle.
+    /// Record batches. The last may be partial.
     pub records: Bytes,
 }
 
-/// Why records from the leader were not taken. What came before the bad batch was.
+/// An error appending fetched records. Earlier batches remain appended.
 #[derive(Debug, Error)]
 pub enum TakeError {
-    /// A batch is not one, or its CRC does not match.
+    /// A batch is malformed or fails its CRC check.
     #[error("the leader sent a bad batch at offset {offset}")]
     Corrupt {
         /// The log's end before it.
         offset: i64,
-        /// What is wrong.
         #[source]
         reason: RecordsError,
     },
@@ -70,14 +69,14 @@ pub enum TakeError {
         /// The log's end.
         expected: i64,
     },
-    /// All records here are before the start of the leader's log, and its first batch reaches back among them: they are to be
-    /// dropped ([`Replica::out_of_range`]).
+    /// The local log lies before the leader's log start but overlaps its first batch, and must be
+    /// reset ([`Replica::out_of_range`]).
     #[error("the leader's log starts at offset {start}, in the middle of a batch")]
     BeforeStart {
         /// Where the leader's log starts.
         start: i64,
     },
-    /// This replica was away for so long that records may have been deleted without a trace: all are to be dropped
+    /// The replica may have missed tombstones while offline and must be reset
     /// ([`Replica::out_of_range`]).
     #[error(
         "this replica was offline for longer than delete.retention.ms: it is rebuilt from the \
@@ -87,38 +86,36 @@ pub enum TakeError {
         /// Where the leader's log starts.
         start: i64,
     },
-    /// A batch claims an epoch that its sender did not have, or one older than what is before it.
+    /// A batch's epoch is above the leader's or below the previous batch's.
     #[error(
         "the leader of epoch {leader_epoch} sent a batch of epoch {got} after one of epoch {last}"
     )]
     Epoch {
-        /// The batch's.
+        /// The batch's epoch.
         got: i32,
-        /// Of the last batch in the log.
+        /// The last epoch in the log.
         last: i32,
-        /// The leader's.
         leader_epoch: i32,
     },
-    /// The log refused.
     #[error(transparent)]
     Append(#[from] AppendError),
 }
 
-/// A cut that a follower has to make before it goes on: [`Replica::prepare`] it, write the checkpoint of recovery points, then
-/// [`Replica::truncate`].
+/// A pending follower truncation. Call [`Replica::prepare`], checkpoint the recovery points, then
+/// call [`Replica::truncate`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Truncation {
     leader_epoch: i32,
-    /// Where the log ended when it was decided.
+    /// The log end offset when the truncation was planned.
     end: i64,
     cut: Cut,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Cut {
-    /// Drop what is at or after it.
+    /// Truncate to this offset.
     From(i64),
-    /// Drop everything and begin there.
+    /// Delete everything and restart at this offset.
     Anew(i64),
 }
 
@@ -131,30 +128,31 @@ impl std::fmt::Display for Truncation {
     }
 }
 
-/// No shorter absence counts: where `delete.retention.ms` is short, each restart of a broker would copy whole logs.
+/// Shorter downtime is ignored, or a small `delete.retention.ms` would make every restart copy
+/// whole logs.
 const MIN_ABSENCE_MS: i64 = 60 * 60 * 1000;
 
-/// When a replica last had all that was committed, as far as is known.
+/// When a replica was last known to have all committed records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LastComplete {
-    /// At this time, ms since 1970.
+    /// Unix time in milliseconds.
     At(i64),
-    /// A process before this one wrote to it last at this time, and it is not known whether it was complete.
+    /// The previous process's last write. Completeness is unknown.
     Opened(i64),
-    /// It is being filled, and was given records last at this time. That may take however long it does, or it would never come to the end,
-    /// but not pause for long.
+    /// The last append while catching up. Only pauses are limited, not the total time, or it might
+    /// never finish.
     Filling(i64),
 }
 
 impl LastComplete {
-    /// Of a replica whose log a process before this one wrote to.
+    /// Returns the initial state for a log written by a previous process.
     pub(crate) fn of_log(written_before_ms: Option<i64>) -> Self {
         written_before_ms.map_or(Self::Filling(i64::MAX), Self::Opened)
     }
 }
 
 impl Replica {
-    /// Where this replica has to fetch next, if it follows.
+    /// Returns this replica's next action as a follower.
     pub fn next_fetch(&self) -> NextFetch {
         if !self.is_follower() || self.log.is_failed() {
             return NextFetch::None;
@@ -174,8 +172,8 @@ impl Replica {
         })
     }
 
-    /// Appends what the leader sent, as it is; learns high watermark and log start. Answers to an older epoch, or to a
-    /// position that is no longer the log's end, are ignored.
+    /// Appends fetched batches unchanged and updates the high watermark and log start. Ignores
+    /// responses for a stale epoch or position.
     ///
     /// # Errors
     /// [`TakeError`].
@@ -200,7 +198,7 @@ impl Replica {
         let has_grown = self.log.end_offset() > position.offset;
         self.note_complete(answer.high_watermark, has_grown, wall_ms);
         let committed = self.learn_high_watermark(answer.high_watermark);
-        // Never past what is committed: a leader's start is not.
+        // As on the leader, the log start never exceeds the high watermark.
         let start = answer.log_start_offset.min(self.high_watermark.offset);
         if start > self.log.start_offset() {
             self.log.advance_start(start);
@@ -228,10 +226,11 @@ impl Replica {
         let is_fresh = self.log.size() == 0 && self.log.recovery_point() <= got;
         let committed = self.high_watermark.offset;
         if holds_end && is_fresh {
-            // The leader's log starts in the middle of a batch (DeleteRecords): this one begins with the whole batch, too.
+            // The leader's log starts mid-batch (DeleteRecords), so start with that whole batch
+            // too.
             self.log.reset_to(got, wall_ms).map_err(AppendError::Disk)?;
             self.durable = self.log.end();
-            // The disk may refuse the batch.
+            // The append may still fail.
             self.high_watermark = self.log.bound(committed.min(got));
         } else if holds_end && answer.log_start_offset >= end {
             return Err(TakeError::BeforeStart { start: answer.log_start_offset });
@@ -252,21 +251,20 @@ impl Replica {
         Ok(())
     }
 
-    /// The leader's answer to a fetch at `position` says where this log departs from its own. One step: when this log does
-    /// not know the epoch either, the next fetch finds the next divergence (KIP-279). `None`: the log has moved on since, and
-    /// what is said of it is no longer true.
+    /// Plans one truncation step for a reported divergence. If the epoch is unknown here, the next
+    /// fetch finds the next divergence (KIP-279). Returns `None` if `position` is stale.
     ///
-    /// After an unclean election the cut may take records for which compaction has dropped older ones here. The leader has those still,
-    /// so this log begins anew.
+    /// After an unclean election, truncation may remove records whose predecessors were compacted
+    /// away. The leader still has those, so the log is reset.
     pub fn diverged(&self, position: &FetchPosition, told: Divergence) -> Option<Truncation> {
         self.is_current(position).then(|| {
             let end = self.log.end_offset();
             let known = self.log.epochs().end_offset_for(told.epoch, end);
             let offset = match known {
                 _ if told.epoch < 0 => told.end_offset,
-                // The same epoch here and there holds the same records: the shorter end counts.
+                // A shared epoch has identical records up to the shorter end.
                 Some((epoch, own_end)) if epoch == told.epoch => own_end.min(told.end_offset),
-                // Not known here: all after the last epoch that both could know.
+                // Unknown epoch: truncate to the end of the last epoch that may be shared.
                 Some((_, own_end)) => own_end,
                 None => told.end_offset,
             };
@@ -277,7 +275,7 @@ impl Replica {
                 offset
             };
             let offset = offset.clamp(0, end);
-            // In sync it may be elected at any time, and must not be empty then.
+            // An ISR member may be elected at any time, so it must not be emptied.
             let lacks_records = offset < self.log.superseded_by() && !self.is_in_sync();
             let cut = if lacks_records {
                 Cut::Anew(self.log.start_offset().min(offset))
@@ -288,16 +286,18 @@ impl Replica {
         })
     }
 
-    /// The leader, whose log begins at `leader_start`, has not what comes at `position`.
+    /// Plans a truncation for a `position` outside the leader's log, which starts at
+    /// `leader_start`.
     pub fn out_of_range(&self, position: &FetchPosition, leader_start: i64) -> Option<Truncation> {
         let valid = self.is_current(position) && leader_start >= 0;
         let (leader_epoch, end) = (position.leader_epoch, position.offset);
         valid.then_some(Truncation { leader_epoch, end, cut: Cut::Anew(leader_start) })
     }
 
-    /// Lowers the recovery point to what will be left. The caller makes it durable before it truncates.
+    /// Lowers the recovery point to the truncation offset. The caller must persist it before
+    /// truncating.
     ///
-    /// Returns whether the cut is still wanted.
+    /// Returns whether the truncation still applies.
     pub fn prepare(&mut self, truncation: &Truncation) -> bool {
         if !self.wants(truncation) {
             return false;
@@ -309,10 +309,11 @@ impl Replica {
         true
     }
 
-    /// Makes the cut, durably; producers' state and epochs follow. Returns whether it was still wanted.
+    /// Durably truncates the log, producer state and epochs. Returns whether the truncation still
+    /// applied.
     ///
     /// # Errors
-    /// When a file cannot be cut: the log takes no writes any more.
+    /// If a file cannot be truncated. The log then rejects writes.
     pub fn truncate(&mut self, truncation: &Truncation, wall_ms: i64) -> Result<bool, OpenError> {
         if !self.wants(truncation) {
             return Ok(false);
@@ -325,8 +326,8 @@ impl Replica {
         if self.durable.offset >= end.offset {
             self.durable = end;
         }
-        // Even where its offset stays, the segment may be gone in which its place was: what is appended there later would be
-        // read as if it were committed.
+        // Recompute the position even if the offset is unchanged. Its segment may be gone, and
+        // later appends would be read as committed.
         let committed = self.high_watermark.offset.min(end.offset).max(self.log.start_offset());
         self.commit_up_to(self.log.bound(committed));
         Ok(true)
@@ -340,8 +341,8 @@ impl Replica {
         self.is_follower() && self.assignment.leader_epoch == leader_epoch
     }
 
-    /// Whether a fetch at `position` asked for what this replica needs now. The same end under the same last epoch is the same
-    /// log; the same end alone is not: an answer that comes late must not cut off what has come since.
+    /// Returns whether `position` is still current. The last epoch must match as well as the
+    /// offset, or a late response could truncate newer records.
     pub(crate) fn is_current(&self, position: &FetchPosition) -> bool {
         #[cfg(feature = "planted")]
         if self.has(crate::Planted::EpochsIgnored) {
@@ -352,14 +353,14 @@ impl Replica {
             && self.log.epochs().latest().unwrap_or(-1) == position.last_fetched_epoch
     }
 
-    /// `delete.retention.ms`: compaction keeps so long what says that a record is deleted, or how a transaction ended; for ever, unless this
-    /// was called.
+    /// Sets `delete.retention.ms`, the retention of tombstones and markers. Defaults to unlimited.
     pub fn set_delete_retention(&mut self, delete_retention_ms: i64) {
         self.delete_retention_ms = delete_retention_ms;
     }
 
-    /// Notes whether this follower has all that was committed when its leader answered. One that is in sync always has; what the metadata
-    /// says of that may be as old as the absence. `has_grown`: whether the answer has added records.
+    /// Records whether the follower has reached the leader's high watermark. ISR membership would
+    /// imply that, but the metadata may be stale. `has_grown` is whether the response added
+    /// records.
     pub(crate) fn note_complete(&mut self, high_watermark: i64, has_grown: bool, wall_ms: i64) {
         if self.log.end_offset() >= high_watermark {
             self.last_complete = LastComplete::At(wall_ms);
@@ -368,7 +369,7 @@ impl Replica {
         }
     }
 
-    /// Whether it goes on where it, or the process before this one, was interrupted a short while ago.
+    /// Returns whether the replica is resuming a recently interrupted catch-up.
     fn is_being_filled(&self, wall_ms: i64) -> bool {
         matches!(self.last_complete, LastComplete::Opened(at_ms) | LastComplete::Filling(at_ms)
             if wall_ms.saturating_sub(at_ms) <= self.longest_absence_ms())
@@ -378,7 +379,7 @@ impl Replica {
         self.delete_retention_ms.max(MIN_ABSENCE_MS)
     }
 
-    /// Whether something may be missing before or in this batch that says what became of older records.
+    /// Returns whether tombstones or markers may be missing in or before this batch.
     pub(crate) fn has_missed_deletions(&self, header: &BatchHeader, wall_ms: i64) -> bool {
         let (LastComplete::At(at_ms) | LastComplete::Opened(at_ms) | LastComplete::Filling(at_ms)) =
             self.last_complete;

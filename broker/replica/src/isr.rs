@@ -10,19 +10,19 @@ use crate::{Assignment, Changed, Replica};
 /// A change of the in-sync replicas that the leader asks the controller for (AlterPartition).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IsrProposal {
-    /// The wanted ISR: node ids, and the registrations under which they fetch (KIP-903; -1: not known, as for the
-    /// leader itself).
+    /// The proposed node ids and broker epochs (KIP-903). The epoch is -1 if unknown, as for the
+    /// leader.
     pub isr: Vec<(i32, i64)>,
-    /// The leadership that asks.
+    /// The proposer's leader epoch.
     pub leader_epoch: i32,
-    /// The state that it asks to change.
+    /// The partition epoch that the proposal is based on.
     pub partition_epoch: i32,
 }
 
-/// What became of a proposal.
+/// The outcome of a proposal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum IsrOutcome {
-    /// The controller has decided, and this is the partition's state now.
+    /// The controller returned the partition's new state.
     Decided {
         /// Leader's node id.
         leader: i32,
@@ -33,16 +33,17 @@ pub enum IsrOutcome {
         /// In-sync replicas.
         isr: Vec<i32>,
     },
-    /// The controller has refused and changed nothing.
+    /// The controller rejected the proposal.
     Refused,
-    /// It may or may not have been executed (no answer), or the state had changed before: the metadata will tell.
+    /// There was no response, or the state had already changed. The metadata will show the result.
     Unknown,
 }
 
 impl Replica {
-    /// Who should be in sync now, when that is not who is: without those that have lagged for `max_lag_ms`, with those that
-    /// hold all that is committed and all from before this leadership, and do not lag. `eligible` says of a node and the broker epoch it
-    /// fetches under whether the metadata agrees (registered so, not fenced, not shutting down).
+    /// Proposes an ISR change if one is needed. Removes followers that have lagged for
+    /// `max_lag_ms`, and adds non-lagging ones that have reached both the high watermark and the
+    /// epoch start. `eligible` checks that a node has the given broker epoch and is neither fenced
+    /// nor shutting down.
     ///
     /// One proposal at a time: the next comes after [`Replica::isr_answered`] or a new assignment.
     pub fn propose(
@@ -77,7 +78,7 @@ impl Replica {
                 if wiped && now_ms < follower.since_ms + 100 {
                     return false;
                 }
-                // One that has fetched nothing for long would leave again at once.
+                // A follower that has not fetched recently would be removed again immediately.
                 follower.end >= needed
                     && !follower.lags(end, now_ms, rules)
                     && eligible(follower.id, follower.broker_epoch)
@@ -110,10 +111,10 @@ impl Replica {
         })
     }
 
-    /// Takes what became of `proposal`; ignored when a newer assignment has come in the meantime.
+    /// Handles the outcome of `proposal`, unless a newer assignment has arrived.
     ///
-    /// The answer does not say who the replicas are now. Under another leader epoch this node may be none any more, so it waits for the
-    /// metadata then: as a follower it would show a log that it is about to remove.
+    /// The response has no replica list. In a new leader epoch this node may no longer be a
+    /// replica, so it waits for the metadata rather than report a log that it is about to delete.
     pub fn isr_answered(
         &mut self,
         proposal: &IsrProposal,
@@ -149,7 +150,7 @@ impl Replica {
         if !known {
             leader.doubt_since.get_or_insert(now_ms);
         } else if leader.doubt_since.is_none_or(|since| now_ms.saturating_sub(since) > max_lag_ms) {
-            // An earlier proposal without an answer may still arrive at the controller; not after so long.
+            // An earlier unanswered proposal can no longer reach the controller after this long.
             leader.settle();
         }
         Changed { committed: self.advance(), ..Changed::default() }
@@ -163,7 +164,7 @@ impl Replica {
         }
     }
 
-    /// Moves the watermark on when a follower that it waited for has been silent for too long. Call now and then.
+    /// Advances the high watermark past followers that have timed out. Call periodically.
     pub fn tick(&mut self, now_ms: i64) -> Changed {
         if let Role::Leader(leader) = &mut self.role {
             leader.now_ms = leader.now_ms.max(now_ms);
@@ -176,12 +177,12 @@ impl Replica {
         self.is_leader() && self.assignment.isr.len() < self.assignment.replicas.len()
     }
 
-    /// Everything before it is committed: consumers see it, acks=all is answered.
+    /// Returns the high watermark. Earlier records are visible to consumers and satisfy acks=all.
     pub fn high_watermark(&self) -> OffsetPosition {
         self.high_watermark
     }
 
-    /// Everything before it is committed, and so is how its transactions ended: what consumers that read committed records only see.
+    /// Returns the last stable offset, which bounds `read_committed` consumers.
     pub fn last_stable(&self) -> OffsetPosition {
         let committed = self.high_watermark;
         let unstable = self.log.producers().first_unstable(committed.offset);
@@ -191,21 +192,21 @@ impl Replica {
         }
     }
 
-    /// Up to where the log may be compacted: [`Replica::last_stable`]. `None` until all that the log held when it was opened is committed: of a
-    /// transaction that has ended there nobody knows any more where it began, and the end may yet be cut off.
+    /// Returns the compaction limit, [`Replica::last_stable`], or `None` until the recovered log is
+    /// committed. A marker there may yet be truncated, and its transaction's start is no longer
+    /// known.
     pub fn compactable(&self) -> Option<OffsetPosition> {
         let opened = self.opened_end.min(self.log.end_offset());
         (self.high_watermark.offset >= opened).then(|| self.last_stable())
     }
 
-    /// Notes that everything before it is committed.
     pub(crate) fn commit_up_to(&mut self, high_watermark: OffsetPosition) {
         self.high_watermark = high_watermark;
         self.log.producers_mut().committed(high_watermark.offset);
     }
 
-    /// Records before it are gone everywhere: the least of where this leader's log starts and where those of the followers do
-    /// that `counts` is true of (node id). `None` where this node does not lead.
+    /// Returns the minimum log start offset of the leader and the followers selected by `counts`,
+    /// or `None` on non-leaders.
     pub fn low_watermark(&self, counts: impl Fn(i32) -> bool) -> Option<i64> {
         let Role::Leader(leader) = &self.role else { return None };
         let followers = leader.followers.iter().filter(|follower| counts(follower.id));
@@ -213,15 +214,17 @@ impl Replica {
         Some(starts.fold(self.log.start_offset(), i64::min))
     }
 
-    /// What this replica itself holds, as the rules count it.
+    /// Returns the local end offset that counts towards a commit.
     pub(crate) fn held(&self) -> OffsetPosition {
         if self.rules.flush_before_ack { self.durable } else { self.log.end() }
     }
 
-    /// Moves the leader's high watermark to what the maximal ISR holds. Returns whether it moved.
+    /// Advances the high watermark to the maximal ISR's lowest end offset. Returns whether it
+    /// moved.
     ///
-    /// It stands still below the effective min ISR (KIP-966), so that what is committed is on enough replicas, and while a replica
-    /// may be elected that is not in sync and need not have what would be committed now.
+    /// It stalls below the effective minimum ISR (KIP-966), so that committed records have enough
+    /// replicas. It also stalls while the ELR is non-empty, as those replicas would lack new
+    /// commits.
     pub(crate) fn advance(&mut self) -> bool {
         let Role::Leader(leader) = &self.role else { return false };
         let (isr, rules) = (&self.assignment.isr, &self.rules);
@@ -255,13 +258,13 @@ impl Replica {
         true
     }
 
-    /// Whether as many replicas are in sync as this replica's own rules ask for.
+    /// Returns whether the ISR meets the locally configured minimum.
     pub(crate) fn has_enough_in_sync(&self) -> bool {
         let Assignment { isr, replicas, .. } = &self.assignment;
         isr.len() >= self.rules.effective_min_isr(replicas.len())
     }
 
-    /// Whether a replica that is not in sync may be elected, as far as is known.
+    /// Returns whether the ELR may be non-empty.
     fn may_others_lead(&self) -> bool {
         #[cfg(feature = "planted")]
         if self.has(crate::Planted::EligibleIgnored) {
@@ -279,7 +282,7 @@ impl Replica {
                 && follower.lags(self.log.end_offset(), leader.now_ms, &self.rules))
     }
 
-    /// A follower's: what the leader told, as far as it is here.
+    /// Adopts the leader's high watermark, capped at the local log.
     pub(crate) fn learn_high_watermark(&mut self, told: i64) -> bool {
         let known = told.min(self.log.end_offset());
         if known <= self.high_watermark.offset {

@@ -1,27 +1,26 @@
 use crate::{Assignment, FollowerFetch, Registration, Rules};
 
-/// Long before any moment of the clock.
 const NEVER: i64 = i64::MIN;
 
-/// What a leader knows of one follower.
+/// A follower's progress, as seen by the leader.
 #[derive(Debug, Clone)]
 pub(crate) struct Progress {
     pub(crate) id: i32,
-    /// The registration under which it fetches; -1 before its first fetch.
+    /// Its broker epoch, or -1 before its first fetch.
     pub(crate) broker_epoch: i64,
-    /// Everything before it is held there (on disk, under `log.flush.before.ack`); -1: not known.
+    /// Its log end offset (flushed, with `log.flush.before.ack`), or -1 if unknown.
     pub(crate) end: i64,
     /// Where its log starts, -1: not known.
     pub(crate) log_start: i64,
-    /// When it last had all that the leader had.
+    /// When it was last caught up.
     pub(crate) caught_up_ms: i64,
     last_fetch_ms: i64,
     leader_end_at_fetch: i64,
-    /// Registered as it says, neither fenced nor shutting down, as of its last fetch.
+    /// Whether it had a current epoch and was neither fenced nor shutting down at its last fetch.
     pub(crate) eligible: bool,
-    /// The high watermark that it was told last.
+    /// The last high watermark sent to it.
     pub(crate) told: i64,
-    /// When it was first heard of.
+    /// When it was first seen.
     #[cfg(feature = "planted")]
     pub(crate) since_ms: i64,
 }
@@ -33,7 +32,7 @@ impl Progress {
             broker_epoch: -1,
             end: -1,
             log_start: -1,
-            // Who is in sync gets the full lag time to show itself to a new leader.
+            // ISR members get the full lag time to contact a new leader.
             caught_up_ms: if in_sync { now_ms } else { NEVER },
             last_fetch_ms: NEVER,
             leader_end_at_fetch: -1,
@@ -44,10 +43,10 @@ impl Progress {
         }
     }
 
-    /// Takes a fetch: what the follower holds, and the registration under which it does, always change together. What an earlier
-    /// registration held may have been on a disk that is gone.
+    /// Records a fetch. Offset and broker epoch change together, because an earlier registration's
+    /// disk may be gone.
     ///
-    /// `held`: up to where its log is the same as the leader's, which ends at `leader_end`; `None`: nowhere, as far as is known.
+    /// `held` is the end of the prefix known to match the leader's log, which ends at `leader_end`.
     pub(crate) fn take(
         &mut self,
         fetch: &FollowerFetch,
@@ -65,10 +64,10 @@ impl Progress {
         }
     }
 
-    /// Takes a fetch at `offset` while the leader's log ends at `leader_end`.
+    /// Records a fetch at `offset` while the leader's log ends at `leader_end`.
     ///
-    /// A follower that fetches what was the end at its fetch before had caught up at that moment (as Kafka's
-    /// `Replica.updateFetchState`): under constant load it is never at the end itself.
+    /// A follower that reaches the log end of its previous fetch was caught up at that time, as in
+    /// Kafka's `Replica.updateFetchState`. Under constant load it never reaches the current end.
     fn fetched(&mut self, offset: i64, leader_end: i64, now_ms: i64) {
         if offset >= leader_end {
             self.caught_up_ms = self.caught_up_ms.max(now_ms);
@@ -80,7 +79,7 @@ impl Progress {
         self.leader_end_at_fetch = leader_end;
     }
 
-    /// Whether it has not had all that the leader has for longer than the rules allow.
+    /// Returns whether the follower has been behind for longer than the maximum lag time.
     pub(crate) fn lags(&self, leader_end: i64, now_ms: i64, rules: &Rules) -> bool {
         self.end != leader_end && self.silent(now_ms, rules)
     }
@@ -89,25 +88,25 @@ impl Progress {
         now_ms.saturating_sub(self.caught_up_ms) > rules.max_lag_ms
     }
 
-    /// About to join the ISR: the watermark waits for it, or it would never meet it under load.
+    /// Returns whether it is about to join the ISR. The high watermark then waits for it, or it
+    /// could never catch up under load.
     pub(crate) fn is_joining(&self, leader_end: i64, now_ms: i64, rules: &Rules) -> bool {
         self.eligible && self.end >= 0 && !self.lags(leader_end, now_ms, rules)
     }
 }
 
-/// A leadership.
 #[derive(Debug)]
 pub(crate) struct Leader {
-    /// End of the log when it began: a follower must have all before it to join the ISR.
+    /// The epoch's start offset, which a follower must reach to join the ISR.
     pub(crate) epoch_start: i64,
-    /// When it last heard of a follower or was asked for a proposal.
+    /// Time of the last follower fetch or proposal check.
     pub(crate) now_ms: i64,
     pub(crate) followers: Vec<Progress>,
-    /// Those whom an undecided proposal would add: they count as in sync.
+    /// Replicas added by a pending proposal, which count as in sync.
     pub(crate) counted: Vec<i32>,
-    /// A proposal is under way.
+    /// Whether a proposal is in flight.
     pub(crate) proposed: bool,
-    /// Since when the outcome of a proposal is not known.
+    /// When a proposal's outcome became unknown.
     pub(crate) doubt_since: Option<i64>,
 }
 
@@ -123,9 +122,8 @@ impl Leader {
         }
     }
 
-    /// Keeps the leadership under the next epoch: what the followers in sync hold is known, but a proposal of the old epoch is void.
-    /// The others may have left and come back with empty logs, in states of the partition that this leader has not seen: they show
-    /// under the new epoch what they hold.
+    /// Continues as leader in the next epoch and drops any pending proposal. Only ISR members keep
+    /// their progress, since others may have been removed and re-added with empty logs unnoticed.
     pub(crate) fn begin_next_epoch(
         &mut self,
         epoch_start: i64,
@@ -143,31 +141,31 @@ impl Leader {
         }
     }
 
-    /// The log, which ended at `end`, grows: who had all of it had it until now.
+    /// Marks followers at `end` as caught up until now, when the log grows.
     ///
-    /// A partition that nothing is written to need not be asked for again and again (fetch sessions), and its followers do
-    /// not lag by that. One that is gone is given the lag time once more; the controller fences it before.
+    /// With fetch sessions, followers do not request idle partitions and must not count as lagging.
+    /// A dead one gets another lag period, but the controller fences it sooner.
     pub(crate) fn outgrows(&mut self, end: i64) {
         for follower in self.followers.iter_mut().filter(|follower| follower.end == end) {
             follower.caught_up_ms = follower.caught_up_ms.max(self.now_ms);
         }
     }
 
-    /// Every proposal so far is decided.
+    /// Marks all proposals as resolved.
     pub(crate) fn settle(&mut self) {
         self.counted.clear();
         self.proposed = false;
         self.doubt_since = None;
     }
 
-    /// Keeps what is known of those who stay, forgets who left, begins with who is new.
+    /// Updates the follower set, keeping the progress of existing followers.
     pub(crate) fn set_followers(&mut self, node_id: i32, assignment: &Assignment, now_ms: i64) {
         let wanted = |id: i32| {
             id != node_id && (assignment.replicas.contains(&id) || assignment.isr.contains(&id))
         };
         self.followers.retain(|follower| wanted(follower.id));
-        // Who has left the ISR, maybe because it is gone, is about to join again only once it says so: the watermark must
-        // not wait for it.
+        // A replica that left the ISR may be dead. It must not hold back the high watermark until
+        // it fetches again.
         for follower in &mut self.followers {
             follower.eligible &= assignment.isr.contains(&follower.id);
         }

@@ -1,44 +1,44 @@
-//! Bugs made on purpose, to see that the simulation finds them.
+//! Deliberate replication bugs that the simulation must detect.
 
-/// A known way to be wrong. Only there with the feature `planted`, and only when a test asks for it.
+/// An injected bug. Requires the `planted` feature and must be enabled by a test.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Planted {
-    /// A leader takes for committed what it alone holds.
+    /// A leader commits unreplicated records.
     CommitAlone,
-    /// A follower of a new leader cuts its log at its high watermark, as Kafka did before KIP-101.
+    /// A follower truncates to its high watermark on a leader change, as before KIP-101.
     TruncateToHighWatermark,
-    /// Leader epochs of senders are not looked at, nor those of answers.
+    /// Leader epochs in requests and responses are ignored.
     EpochsIgnored,
-    /// What is known of the followers is forgotten with every assignment, and a follower joins only after it was known for a while.
+    /// Every assignment resets follower progress, and followers join only after a delay.
     ProgressWiped,
-    /// What is known of the followers goes on although another may have led in between.
+    /// Follower progress is kept even if another node led in between.
     ProgressKept,
-    /// Whoever an undecided proposal would add does not hold the high watermark back.
+    /// Pending ISR additions do not hold back the high watermark.
     MaximalIsrIgnored,
-    /// Whoever an undecided proposal would remove does not hold the high watermark back any more.
+    /// Pending ISR removals stop holding back the high watermark.
     ShrinkTakenForDecided,
-    /// A follower fetches on from what is not on its disk.
+    /// A follower fetches past its flushed offset.
     FetchBeforeFlush,
-    /// A follower counts under whatever registration it fetches, and joins under any (KIP-903).
+    /// Followers' broker epochs are ignored (KIP-903).
     BrokerEpochIgnored,
-    /// A follower may join that has not all that is committed.
+    /// A follower joins the ISR below the high watermark.
     JoinBeforeCaughtUp,
-    /// A leader does not look whether a follower's log is like its own.
+    /// A leader does not check followers for divergence.
     DivergenceIgnored,
     /// A read that begins inside a closed segment is answered from the next one.
     ReadSkipsSegment,
-    /// A new leader tells at once how far it knows records to be committed (KIP-207).
+    /// A new leader reports its high watermark immediately (KIP-207).
     EndBeforeKnown,
-    /// A leader commits by its own minimum of in-sync replicas although the metadata names others that may lead (KIP-966).
+    /// A leader commits by its local minimum ISR although the ELR is non-empty (KIP-966).
     EligibleIgnored,
-    /// A follower never cuts off what it knows to be committed, whatever a leader says that was elected uncleanly.
+    /// A follower never truncates committed records, even after an unclean election.
     KeepsCommitted,
-    /// What a follower held counts on when it fetches under another registration what the leader does not have.
+    /// A follower keeps its progress when it fetches out of range with a new broker epoch.
     ProgressOfOldDisk,
 }
 
 impl Planted {
-    /// All of them.
+    /// All injected bugs.
     pub const ALL: [Planted; 16] = [
         Planted::CommitAlone,
         Planted::TruncateToHighWatermark,
@@ -60,7 +60,7 @@ impl Planted {
 }
 
 impl crate::Replica {
-    /// Makes a known mistake from here on.
+    /// Sets the bug to inject.
     pub fn plant(&mut self, planted: Option<Planted>) {
         self.planted = planted;
     }
@@ -73,7 +73,7 @@ impl crate::Replica {
     pub(crate) fn cut_at_high_watermark(&mut self) {
         if self.log.end_offset() > self.high_watermark.offset {
             self.log.prepare_truncation(self.high_watermark.offset);
-            // A disk that refuses is found elsewhere.
+            // Disk errors are detected elsewhere.
             let _ = self.log.truncate_to(self.high_watermark.offset, 0);
             if self.durable.offset > self.log.end_offset() {
                 self.durable = self.log.end();

@@ -9,16 +9,15 @@ use crate::follower::LastComplete;
 use crate::leader::Leader;
 use crate::{Assignment, FollowerFetch, Registration, Rules};
 
-/// What this node is to the partition.
 #[derive(Debug)]
 pub(crate) enum Role {
     Leader(Leader),
     Follower,
-    /// The partition has no leader, or this node is none of its replicas.
+    /// The partition has no leader, or this node is not a replica.
     Idle,
 }
 
-/// A partition's replica: its log and what this node is to it.
+/// A partition replica: its log and its role.
 #[derive(Debug)]
 pub struct Replica {
     pub(crate) node_id: i32,
@@ -39,24 +38,24 @@ pub struct Replica {
     pub(crate) planted: Option<crate::Planted>,
 }
 
-/// What an event has changed for those who wait.
+/// The changes caused by an event, used to wake waiters.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[must_use]
 pub struct Changed {
-    /// The high watermark moved: produces and consumers.
+    /// The high watermark advanced. Wakes producers and consumers.
     pub committed: bool,
-    /// The leader's log grew: followers.
+    /// The leader's log grew. Wakes followers.
     pub grown: bool,
-    /// This node no longer leads: produces that wait will not be answered from here.
+    /// Leadership was lost, so pending produce requests cannot complete.
     pub lost: bool,
-    /// Leader or leader epoch are others: whoever waits looks again.
+    /// The leader or leader epoch changed. All waiters must recheck.
     pub role: bool,
 }
 
-/// Why a replica does not serve a request.
+/// The reason a replica cannot serve a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum ServeError {
-    /// The topic was deleted, or the replica taken off this node.
+    /// The topic was deleted or the replica was reassigned.
     #[error("the partition has been removed")]
     Removed,
     /// Another node leads, or none.
@@ -68,22 +67,22 @@ pub enum ServeError {
     /// The sender knows a newer leader epoch: metadata has not arrived here yet.
     #[error("the leader epoch is newer than this replica's")]
     UnknownEpoch,
-    /// Fewer in-sync replicas than `min.insync.replicas`, by this replica's rules or by those of the controller.
+    /// The ISR is below `min.insync.replicas`, according to this replica or the controller.
     #[error("there are fewer in-sync replicas than min.insync.replicas")]
     NotEnoughReplicas,
-    /// A new leader does not know yet how far records are committed (KIP-207).
+    /// A new leader has not yet established the high watermark (KIP-207).
     #[error("the new leader does not know the high watermark yet")]
     OffsetNotAvailable,
-    /// The sender is not a replica of the partition, as far as is known here.
+    /// The sender is not a known replica of the partition.
     #[error("the node is not a replica of the partition")]
     NotReplica,
-    /// The sender fetches under a registration that is no longer its own (KIP-903).
+    /// The sender's broker epoch is stale (KIP-903).
     #[error("the broker epoch is stale")]
     StaleBrokerEpoch,
 }
 
 impl ServeError {
-    /// Kafka's code for it.
+    /// Returns the Kafka error code.
     pub fn code(self) -> ErrorCode {
         match self {
             Self::Removed => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
@@ -100,7 +99,7 @@ impl ServeError {
 }
 
 impl Replica {
-    /// As [`Replica::new`], with the replicas that the metadata calls eligible to lead (KIP-966).
+    /// Like [`Replica::new`], with the eligible leader replicas (KIP-966).
     pub fn open(
         node_id: i32,
         mut log: Log,
@@ -117,7 +116,7 @@ impl Replica {
         } else {
             log.bound(high_watermark.unwrap_or(start).clamp(start, end.offset.max(start)))
         };
-        // Of no leader and before all epochs, so that what is assigned is news.
+        // Start leaderless and before all epochs, so that the assignment counts as a change.
         log.producers_mut().committed(committed.offset);
         let nothing =
             Assignment { leader: -1, leader_epoch: -1, partition_epoch: -1, ..assignment.clone() };
@@ -138,27 +137,28 @@ impl Replica {
             #[cfg(feature = "planted")]
             planted: None,
         };
-        // Nobody waits yet.
+        // There are no waiters yet.
         let _ = replica.assign_with_eligible(assignment, eligible, now_ms);
         replica
     }
 
-    /// The log.
+    /// Returns the log.
     pub fn log(&self) -> &Log {
         &self.log
     }
 
-    /// The log, for housekeeping: retention, flush plans, settings. Appending and truncating go through the replica.
+    /// Returns the log for retention, flushing and settings. Append and truncate through the
+    /// replica.
     pub fn log_mut(&mut self) -> &mut Log {
         &mut self.log
     }
 
-    /// What the metadata said last.
+    /// Returns the latest assignment.
     pub fn assignment(&self) -> &Assignment {
         &self.assignment
     }
 
-    /// Current rules.
+    /// Returns the current settings.
     pub fn rules(&self) -> &Rules {
         &self.rules
     }
@@ -173,16 +173,15 @@ impl Replica {
         matches!(self.role, Role::Follower)
     }
 
-    /// Whether this replica is in sync, as the metadata said last.
+    /// Returns whether this replica is in the latest known ISR.
     pub fn is_in_sync(&self) -> bool {
         self.assignment.isr.contains(&self.node_id)
     }
 
-    /// Takes what the metadata says now. `eligible`: replicas that may lead without being in sync (KIP-966); while there are any, a
-    /// leader commits nothing, whatever its own `min.insync.replicas` says.
+    /// Applies a new assignment and ELR (KIP-966). While `eligible` is non-empty, the leader
+    /// commits nothing, regardless of its `min.insync.replicas`.
     ///
-    /// What is older than what is known (by partition epoch) is ignored: an answer of the controller may come before the image that
-    /// says the same.
+    /// Stale partition epochs are ignored, since a controller response may precede its image.
     pub fn assign_with_eligible(
         &mut self,
         next: Assignment,
@@ -209,7 +208,7 @@ impl Replica {
         }
         let new_epoch = next.leader_epoch != known.leader_epoch || next.leader != known.leader;
         let decided = next.partition_epoch != known.partition_epoch;
-        // Another may have led in an epoch that this node has not seen, and followers truncated to what that one had.
+        // Another node may have led in a skipped epoch and truncated the followers.
         let passed_over = next.leader_epoch > known.leader_epoch.saturating_add(1);
         #[cfg(feature = "planted")]
         let passed_over = passed_over && !self.has(crate::Planted::ProgressKept);
@@ -274,13 +273,13 @@ impl Replica {
         }
     }
 
-    /// Takes changed configs.
+    /// Applies changed settings.
     pub fn set_rules(&mut self, rules: Rules) -> Changed {
         self.rules = rules;
         Changed { committed: self.advance(), ..Changed::default() }
     }
 
-    /// The topic is gone, or the replica taken off this node: nothing is served or written any more.
+    /// Stops all reads and writes after the topic is deleted or the replica is reassigned.
     pub fn remove(&mut self) -> Changed {
         let lost = self.is_leader();
         self.removed = true;
@@ -289,7 +288,7 @@ impl Replica {
         Changed { lost, role: true, ..Changed::default() }
     }
 
-    /// Whether this node leads, for a sender who may say which leader epoch it knows (-1: it does not).
+    /// Checks that this node leads and that `known_epoch` is current or -1.
     ///
     /// # Errors
     /// [`ServeError`]: removed, not leader, epochs.
@@ -301,7 +300,7 @@ impl Replica {
         }
     }
 
-    /// As [`Replica::serve`], for what a follower may answer as well (KIP-392: a consumer's fetch).
+    /// Like [`Replica::serve`], but also allows a follower, for consumer fetches (KIP-392).
     ///
     /// # Errors
     /// As [`Replica::serve`].
@@ -324,18 +323,19 @@ impl Replica {
         }
     }
 
-    /// Whether a produce with these acks may be appended.
+    /// Checks that a produce request with these acks may be appended.
     ///
     /// # Errors
     /// As [`Replica::serve`]; [`ServeError::NotEnoughReplicas`] under acks=all (-1).
     pub fn admit(&self, acks: i16) -> Result<(), ServeError> {
         self.serve(-1)?;
-        // The controller keeps replicas eligible only below its minimum. While that is not known the records can wait.
+        // A non-empty ELR means the ISR is below the controller's minimum. While the ELR is
+        // unknown, records can wait.
         let enough = self.has_enough_in_sync() && self.eligible != Eligible::Somebody;
         if acks == -1 && !enough { Err(ServeError::NotEnoughReplicas) } else { Ok(()) }
     }
 
-    /// Whether a follower may fetch so, without taking the fetch as its state. Gives the registration that the fetch is judged by.
+    /// Validates a follower fetch without recording it. Returns the registration that applies.
     ///
     /// # Errors
     /// As [`Replica::serve`]; [`ServeError::NotReplica`], [`ServeError::StaleBrokerEpoch`].
@@ -360,11 +360,12 @@ impl Replica {
         if is_stale { Err(ServeError::StaleBrokerEpoch) } else { Ok(registered) }
     }
 
-    /// The end of what is committed, as ListOffsets answers it.
+    /// Returns the high watermark for ListOffsets.
     ///
     /// # Errors
-    /// As [`Replica::serve`]; [`ServeError::OffsetNotAvailable`] from a new leader until its high watermark has reached the
-    /// start of its epoch: what it knows may be less than its predecessor has told (KIP-207).
+    /// As [`Replica::serve`]. A new leader returns [`ServeError::OffsetNotAvailable`] until its
+    /// high watermark reaches its epoch start, since its predecessor may have reported a higher one
+    /// (KIP-207).
     pub fn committed_end(&self, known_epoch: i32) -> Result<i64, ServeError> {
         self.serve(known_epoch)?;
         match &self.role {
@@ -379,10 +380,11 @@ impl Replica {
         }
     }
 
-    /// Appends a batch as leader. The caller has validated it, asked [`Replica::admit`] and the producers' state.
+    /// Appends a batch as leader. The caller must validate it and check [`Replica::admit`] and the
+    /// producer state.
     ///
     /// # Errors
-    /// [`AppendError`]; nothing has changed then.
+    /// [`AppendError`]. The log is unchanged.
     pub fn append(
         &mut self,
         batch: &Batch,
@@ -400,7 +402,7 @@ impl Replica {
         Ok((appended, Changed { committed, grown: true, ..Changed::default() }))
     }
 
-    /// Notes that `plan` has run: what it covered is on disk.
+    /// Records that `plan` has been flushed to disk.
     pub fn flushed(&mut self, plan: &FlushPlan) -> Changed {
         let end = plan.end();
         if self.log.flushed(plan) && end.offset > self.durable.offset {
@@ -409,14 +411,14 @@ impl Replica {
         Changed { committed: self.advance(), ..Changed::default() }
     }
 
-    /// Closes the log's active segment if its first record is older than this: only closed ones are compacted.
+    /// Rolls the active segment if its first record is older than `age_ms`, so it can be compacted.
     ///
     /// # Errors
     /// As [`storage::Log::roll_after`].
     pub fn roll_after(&mut self, age_ms: i64, wall_ms: i64) -> Result<(), DiskError> {
         self.log.roll_after(age_ms, wall_ms)?;
-        // What ended there ends where the new one begins. As long as nothing more is written nobody else would say so, and the segment in
-        // which the high watermark lies is not compacted.
+        // Move positions at the old segment's end to the new segment. On an idle log nothing else
+        // would, and the high watermark's segment is never compacted.
         let end = self.log.end();
         for known in [&mut self.durable, &mut self.high_watermark] {
             if known.offset == end.offset {
@@ -426,18 +428,18 @@ impl Replica {
         Ok(())
     }
 
-    /// Whether something in the log is not on disk.
+    /// Returns whether the log has unflushed data.
     pub fn needs_flush(&self) -> bool {
         self.durable.offset < self.log.end_offset()
     }
 
-    /// Works with another log from here on, which holds the same records, all of them on disk: the replica has moved to another directory
-    /// of this node. Gives the old one back, which takes no writes any more.
+    /// Switches to an identical, fully flushed log in another directory. Returns the old log, which
+    /// no longer accepts writes.
     pub fn move_to(&mut self, log: Log) -> (Log, Changed) {
         let mut old = std::mem::replace(&mut self.log, log);
         old.fail();
         self.durable = self.log.end();
-        // The segments are others, and may begin elsewhere.
+        // The new log may have different segment boundaries.
         self.high_watermark = self.log.bound(self.high_watermark.offset);
         (old, Changed { committed: self.advance(), ..Changed::default() })
     }

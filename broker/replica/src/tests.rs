@@ -1,4 +1,4 @@
-//! The rules one by one; what they give together is checked by the model in `tests/`.
+//! Tests for individual rules. The model in `tests/` checks their combination.
 
 use std::sync::Arc;
 
@@ -36,7 +36,7 @@ fn open(rules: Rules, assignment: Assignment) -> Fixture {
     open_beside(rules, assignment, &[])
 }
 
-/// As [`open`], while the metadata lets other replicas lead that are not in sync.
+/// Like [`open`], with eligible leader replicas.
 fn open_beside(rules: Rules, assignment: Assignment, eligible: &[i32]) -> Fixture {
     let dir = tempfile::tempdir().unwrap();
     let disk: Arc<dyn Disk> = Arc::new(OsDisk);
@@ -90,7 +90,7 @@ impl Fixture {
 }
 
 #[test]
-fn what_is_not_on_disk_is_not_committed() {
+fn unflushed_records_are_not_committed() {
     let mut f = leader(rules(), &[1]);
     assert!(!f.append(3).committed);
     assert!(f.flush().committed);
@@ -100,7 +100,7 @@ fn what_is_not_on_disk_is_not_committed() {
 }
 
 #[test]
-fn turning_the_rule_off_commits_what_waits() {
+fn disabling_flush_before_ack_commits_pending_records() {
     let mut f = leader(rules(), &[1]);
     let _ = f.append(3);
     let changed = f.replica.set_rules(Rules { flush_before_ack: false, ..rules() });
@@ -108,19 +108,19 @@ fn turning_the_rule_off_commits_what_waits() {
 }
 
 #[test]
-fn the_watermark_is_the_least_of_the_in_sync() {
+fn high_watermark_is_isr_minimum() {
     let mut f = leader(rules(), &[1, 2, 3]);
     let _ = (f.append(5), f.flush());
     assert!(!f.fetch(2, 5, 1).unwrap().changed.committed);
     assert!(f.fetch(3, 2, 1).unwrap().changed.committed);
     assert_eq!(f.mark(), 2);
-    // A fetch further back (a follower that lost its disk) takes nothing back.
+    // A lower fetch offset after a disk loss does not lower the high watermark.
     let _ = f.fetch(3, 0, 2).unwrap();
     assert_eq!(f.mark(), 2);
 }
 
 #[test]
-fn the_watermark_stands_still_below_min_isr() {
+fn high_watermark_stalls_below_min_isr() {
     let mut f = leader(Rules { min_insync_replicas: 2, ..rules() }, &[1]);
     let _ = (f.append(5), f.flush());
     assert_eq!(f.mark(), 0);
@@ -128,9 +128,9 @@ fn the_watermark_stands_still_below_min_isr() {
     assert_eq!(f.replica.admit(1), Ok(()));
 }
 
-/// As many in sync as its own minimum asks for is not enough while the controller goes by a higher one: 2 could be elected.
+/// The controller has a higher minimum, so replica 2 could be elected.
 #[test]
-fn nothing_is_committed_while_the_metadata_lets_others_lead() {
+fn nothing_commits_while_elr_is_non_empty() {
     let mut f = leader(rules(), &[1, 2]);
     let _ = (f.append(5), f.flush(), f.fetch(2, 5, 1));
     let _ = f.replica.assign_with_eligible(assignment(1, 5, 1, &[1]), &[2], 2);
@@ -140,15 +140,15 @@ fn nothing_is_committed_while_the_metadata_lets_others_lead() {
     assert_eq!(f.mark(), 5);
     assert!(f.replica.assign_with_eligible(assignment(1, 5, 2, &[1]), &[], 3).committed);
     assert_eq!((f.mark(), f.replica.admit(-1)), (6, Ok(())));
-    // It is so from the start of a process, too.
+    // The same applies at startup.
     let mut f = open_beside(rules(), assignment(1, 5, 1, &[1]), &[2]);
     let _ = (f.append(1), f.flush());
     assert_eq!(f.mark(), 0);
 }
 
-/// An answer of the controller says who is in sync, and not who is eligible: a higher minimum may be on its way.
+/// The controller's response has no ELR, and the minimum may have been raised.
 #[test]
-fn who_left_by_an_answer_holds_the_watermark_until_the_metadata_comes() {
+fn isr_shrink_holds_high_watermark_until_metadata_arrives() {
     let mut f = leader(rules(), &[1, 2, 3]);
     let _ = (f.append(5), f.flush(), f.fetch(2, 5, 1));
     let late = LAG_MS + 1;
@@ -163,7 +163,7 @@ fn who_left_by_an_answer_holds_the_watermark_until_the_metadata_comes() {
     assert_eq!((f.mark(), f.replica.admit(-1)), (0, Ok(())), "records may wait for it");
     assert!(f.replica.assign_with_eligible(assignment(1, 5, 1, &[1, 2]), &[], late).committed);
     assert_eq!(f.mark(), 5);
-    // Nobody left: nobody has become eligible.
+    // No replica left the ISR, so none became eligible.
     let _ = f.fetch(3, 5, late).unwrap();
     let proposal = f.replica.propose(late, |_, _| true).unwrap();
     let _ = f.replica.isr_answered(&proposal, decided(2, &[1, 2, 3]), late);
@@ -171,9 +171,9 @@ fn who_left_by_an_answer_holds_the_watermark_until_the_metadata_comes() {
     assert_eq!(f.mark(), 6);
 }
 
-/// An answer of the controller does not say who the replicas are now: this node may be none any more.
+/// The controller's response has no replica list, and this node may have been removed.
 #[test]
-fn who_leads_no_more_follows_nobody_before_the_metadata_comes() {
+fn deposed_leader_waits_for_metadata_before_following() {
     let mut f = leader(rules(), &[1, 2]);
     let _ = (f.append(5), f.flush(), f.fetch(2, 5, 1), f.fetch(3, 5, 1));
     let proposal = f.replica.propose(1, |_, _| true).unwrap();
@@ -187,7 +187,7 @@ fn who_leads_no_more_follows_nobody_before_the_metadata_comes() {
 }
 
 #[test]
-fn a_partition_with_fewer_replicas_than_the_minimum_goes_by_their_number() {
+fn min_isr_is_capped_at_replication_factor() {
     let alone = Assignment { replicas: [1].into(), ..assignment(1, 5, 0, &[1]) };
     let mut f = open(Rules { min_insync_replicas: 2, ..rules() }, alone);
     assert_eq!(f.replica.admit(-1), Ok(()));
@@ -221,7 +221,7 @@ fn a_pending_member_counts_until_the_controller_has_decided() {
 }
 
 #[test]
-fn who_lags_is_proposed_to_leave_and_who_idles_at_the_end_is_not() {
+fn removes_lagging_but_not_idle_followers() {
     let mut f = leader(rules(), &[1, 2, 3]);
     let _ = f.fetch(2, 0, 1).unwrap();
     assert_eq!(f.replica.propose(LAG_MS, |_, _| true), None, "all get the lag time first");
@@ -230,7 +230,7 @@ fn who_lags_is_proposed_to_leave_and_who_idles_at_the_end_is_not() {
 }
 
 #[test]
-fn joining_asks_for_all_that_is_committed_and_for_fitness() {
+fn joining_isr_requires_high_watermark_and_eligibility() {
     let mut f = leader(rules(), &[1]);
     let _ = (f.append(5), f.flush());
     assert_eq!(f.mark(), 5);
@@ -241,9 +241,9 @@ fn joining_asks_for_all_that_is_committed_and_for_fitness() {
     assert!(f.replica.propose(1, |id, epoch| (id, epoch) == (2, 7)).is_some());
 }
 
-/// The watermark stands still below the minimum, at what the follower had when the link to it broke.
+/// Below the minimum ISR, the high watermark stalls at the disconnected follower's offset.
 #[test]
-fn who_has_fetched_nothing_for_long_does_not_join_on_what_it_held() {
+fn silent_follower_does_not_join_on_stale_progress() {
     let mut f = open(Rules { min_insync_replicas: 2, ..rules() }, assignment(1, 5, 0, &[1, 2]));
     let _ = (f.append(5), f.flush(), f.fetch(2, 5, 1), f.append(1), f.flush());
     let late = LAG_MS + 2;
@@ -260,7 +260,7 @@ fn who_has_fetched_nothing_for_long_does_not_join_on_what_it_held() {
 
 /// The leader deleted records, so that the first fetch of an empty log is out of its range.
 #[test]
-fn who_comes_back_with_an_empty_disk_does_not_join_on_what_the_old_one_held() {
+fn wiped_follower_does_not_join_on_old_progress() {
     let mut f = leader(rules(), &[1, 2]);
     let _ = (f.append(5), f.flush(), f.fetch(2, 5, 1).unwrap());
     let _ = f.replica.assign_with_eligible(assignment(1, 5, 1, &[1]), &[], 2);
@@ -281,9 +281,9 @@ fn who_comes_back_with_an_empty_disk_does_not_join_on_what_the_old_one_held() {
     assert!(f.replica.propose(3, |_, epoch| epoch == 8).is_some());
 }
 
-/// It is about to cut its log, whatever it held before.
+/// The follower is about to truncate.
 #[test]
-fn who_departs_from_the_leader_holds_nothing_that_counts() {
+fn divergent_follower_loses_its_progress() {
     let mut f = leader(rules(), &[1]);
     let _ = (f.append(5), f.flush(), f.fetch(2, 5, 1).unwrap());
     assert_eq!(f.replica.read_replicas(0), [], "it is not in sync");
@@ -309,10 +309,9 @@ fn progress_survives_metadata_of_the_same_leader_epoch() {
     assert!(f.replica.propose(2, |_, _| true).is_some());
 }
 
-/// A reassignment may take a replica away and give it back, with an empty log, while the leader sees neither: that somebody has left
-/// is in the epoch.
+/// A replica may be removed and re-added empty, which the leader sees only as an epoch bump.
 #[test]
-fn under_a_newer_epoch_who_is_not_in_sync_shows_what_it_holds() {
+fn new_epoch_resets_progress_outside_isr() {
     let mut f = leader(rules(), &[1, 3]);
     let _ = (f.append(5), f.flush());
     let _ = (f.fetch(2, 5, 1).unwrap(), f.fetch(3, 5, 1).unwrap());
@@ -325,9 +324,9 @@ fn under_a_newer_epoch_who_is_not_in_sync_shows_what_it_holds() {
     assert!(f.replica.propose(4, |_, _| true).is_some());
 }
 
-/// Seed 5000657 of power-loss: 2 led in epoch 6, with a shorter log, which 3 was cut to; 1 slept through that.
+/// Power-loss seed 5000657: node 1 missed epoch 6, in which 2 led and truncated 3.
 #[test]
-fn who_slept_through_the_leadership_of_another_knows_nothing_of_its_followers() {
+fn skipped_epoch_resets_all_progress() {
     let mut f = leader(rules(), &[1, 2, 3]);
     let _ = (f.append(5), f.flush(), f.fetch(2, 2, 1), f.fetch(3, 5, 1));
     assert_eq!(f.mark(), 2);
@@ -338,7 +337,7 @@ fn who_slept_through_the_leadership_of_another_knows_nothing_of_its_followers() 
 }
 
 #[test]
-fn the_low_watermark_is_where_the_last_log_that_counts_starts() {
+fn low_watermark_is_minimum_log_start() {
     let mut f = leader(rules(), &[1, 2, 3]);
     let _ = f.append(5);
     assert_eq!(f.replica.low_watermark(|_| true), Some(-1), "no follower has reported yet");
@@ -361,7 +360,7 @@ fn the_low_watermark_is_where_the_last_log_that_counts_starts() {
 }
 
 #[test]
-fn stale_metadata_and_stale_brokers_are_refused() {
+fn rejects_stale_metadata_and_broker_epochs() {
     let mut f = leader(rules(), &[1, 2]);
     let _ = f.replica.assign_with_eligible(assignment(2, 4, 9, &[2]), &[], 0);
     let _ = f.replica.assign_with_eligible(assignment(2, 5, -1, &[2]), &[], 0);
@@ -386,7 +385,7 @@ fn stale_metadata_and_stale_brokers_are_refused() {
 }
 
 #[test]
-fn a_new_leader_does_not_say_what_is_committed_before_it_knows() {
+fn new_leader_withholds_unconfirmed_high_watermark() {
     let mut f = leader(rules(), &[1, 2]);
     let _ = (f.append(5), f.flush());
     let changed = f.replica.assign_with_eligible(assignment(2, 6, 1, &[1, 2]), &[], 1);
@@ -399,7 +398,7 @@ fn a_new_leader_does_not_say_what_is_committed_before_it_knows() {
 }
 
 #[test]
-fn a_follower_takes_what_fits_and_nothing_else() {
+fn follower_appends_only_valid_batches() {
     let mut source = leader(Rules { flush_before_ack: false, ..rules() }, &[1]);
     let _ = (source.append(2), source.append(3));
     let range = ReadRange { offset: 0, max_bytes: 9_999, min_one: true };
@@ -423,7 +422,7 @@ fn a_follower_takes_what_fits_and_nothing_else() {
     torn[70] ^= 1;
     let error = f.replica.take(&answer(torn.into(), position), 0).unwrap_err();
     assert!(matches!(error, TakeError::Corrupt { offset: 0, .. }), "{error}");
-    // A batch cut off by the response's bound is asked for again.
+    // A batch truncated by the response size limit is fetched again.
     let cut = records.slice(..records.len() - 1);
     assert!(f.replica.take(&answer(cut, position), 0).unwrap().committed);
     assert_eq!((f.replica.log().end_offset(), f.mark()), (2, 2));
@@ -436,7 +435,7 @@ fn a_follower_takes_what_fits_and_nothing_else() {
 }
 
 #[test]
-fn a_removed_replica_serves_nobody() {
+fn removed_replica_rejects_requests() {
     let mut f = leader(rules(), &[1]);
     assert!(f.replica.remove().lost);
     assert_eq!(f.replica.serve(-1), Err(ServeError::Removed));
@@ -444,11 +443,11 @@ fn a_removed_replica_serves_nobody() {
 }
 
 #[test]
-fn who_had_all_at_an_append_does_not_lag_by_the_silence_before() {
+fn idle_time_before_append_is_not_lag() {
     let mut f = leader(rules(), &[1, 2]);
     let _ = (f.append(5), f.flush());
     let _ = f.fetch(2, 5, 1).unwrap();
-    // Nothing happens for long: a session's follower has nothing to ask.
+    // A long idle period, in which a fetch session omits the partition.
     let late = 1 + 10 * LAG_MS;
     let _ = f.replica.tick(late);
     assert_eq!(f.replica.propose(late, |_, _| true), None);
@@ -459,7 +458,7 @@ fn who_had_all_at_an_append_does_not_lag_by_the_silence_before() {
 }
 
 #[test]
-fn the_watermark_does_not_wait_for_who_was_fenced() {
+fn high_watermark_ignores_fenced_follower() {
     let mut f = leader(rules(), &[1, 2, 3]);
     let _ = (f.append(5), f.flush());
     let _ = (f.fetch(2, 5, 1).unwrap(), f.fetch(3, 5, 1).unwrap());
@@ -469,9 +468,10 @@ fn the_watermark_does_not_wait_for_who_was_fenced() {
     assert_eq!(f.mark(), 6, "3 is gone");
 }
 
-/// The segment that held the high watermark's place goes with the truncation; the next record lies in the one before.
+/// The truncation deletes the high watermark's segment, so the next append goes to the previous
+/// one.
 #[test]
-fn what_is_appended_after_a_truncation_is_not_read_as_committed() {
+fn append_after_truncation_is_not_read_as_committed() {
     let mut node = leader(rules(), &[1, 2]);
     let _ = node.append(1);
     node.replica.log_mut().roll(0).unwrap();
@@ -493,9 +493,10 @@ fn what_is_appended_after_a_truncation_is_not_read_as_committed() {
     assert_eq!(read.run(false).unwrap().unwrap().len, batch(1).bytes().len());
 }
 
-/// The leader's log begins within a batch, and this follower's takes the whole one: if it cannot, it ends before what is committed.
+/// The leader's log starts mid-batch. If appending that batch fails, the follower's log ends below
+/// its old high watermark.
 #[test]
-fn the_watermark_is_never_past_a_log_that_begins_earlier() {
+fn high_watermark_never_exceeds_reset_log() {
     let mut f = open(rules(), assignment(2, 5, 0, &[1, 2]));
     let NextFetch::From(position) = f.replica.next_fetch() else { panic!("it follows") };
     let truncation = f.replica.out_of_range(&position, 2).unwrap();

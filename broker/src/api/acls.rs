@@ -1,4 +1,4 @@
-//! What the three APIs of ACLs have in common.
+//! Helpers shared by the three ACL APIs.
 
 use protocol::messages::delete_acls_request::DeleteAclsFilter;
 use protocol::{ApiKey, ErrorCode, Str};
@@ -25,7 +25,6 @@ pub(super) fn refused(error: AclError) -> Refusal {
     (error.code().0, Some(error.to_string().into()))
 }
 
-/// A part of an ACL by its number.
 pub(super) fn part<T>(what: &str, code: i8, of: fn(i8) -> Option<T>) -> Result<T, Refusal> {
     of(code).ok_or_else(|| invalid(format!("{code} is not a valid ACL {what}")))
 }

@@ -1,5 +1,5 @@
-//! AddOffsetsToTxn, versions 0 to 4: the offsets of a group take part in a transaction from now on, by the group's partition of
-//! `__consumer_offsets`.
+//! AddOffsetsToTxn, versions 0 to 4: adds a group's `__consumer_offsets` partition to a
+//! transaction.
 
 use groups::{OFFSETS_TOPIC, partition_for};
 use protocol::messages::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
@@ -29,7 +29,7 @@ async fn add(
     request: &AddOffsetsToTxnRequest,
 ) -> Result<(), ErrorCode> {
     if cluster.image().topic(OFFSETS_TOPIC).is_none() {
-        // A producer that commits offsets for a group without members asks for this first.
+        // For a group without members, this may be the first request to need the topic.
         let created = coordinator_topic::create(cluster, &coordinator_topic::OFFSETS).await;
         created.map_err(|(code, _)| code)?;
     }

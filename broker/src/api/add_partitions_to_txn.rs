@@ -1,5 +1,5 @@
-//! AddPartitionsToTxn, versions 0 to 5: partitions take part in a transaction from now on. Since version 4 it comes from other brokers,
-//! for many transactions at once, and may only ask whether they do (KIP-890).
+//! AddPartitionsToTxn, versions 0 to 5. From version 4, brokers send it in batches and may request
+//! verification only (KIP-890).
 
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ use crate::transactions::TransactionCoordinator;
 
 /// First version that brokers use among themselves.
 const FROM_BROKERS: i16 = 4;
-/// Longest wait of another broker, whose request has many transactions: one that cannot be written must not hold up the others.
+/// Timeout per transaction in a broker's batch, so a stuck write does not block the rest.
 const LONGEST_WAIT: Duration = Duration::from_secs(5);
 
 pub(crate) async fn handle(
@@ -78,7 +78,7 @@ async fn one(
     AddPartitionsToTxnResult { transactional_id: id, topic_results: results(topics, codes) }
 }
 
-/// What is not added in time may be yet: whoever asks again finds it.
+/// Waits with a timeout. The write may still succeed, and a retry then finds it.
 async fn within(
     longest: Duration,
     added: impl Future<Output = Result<(), ErrorCode>>,
@@ -87,7 +87,7 @@ async fn within(
     added.unwrap_or(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE))
 }
 
-/// Codes when one of the partitions cannot take part: then none is added.
+/// Returns error codes if any partition is invalid, in which case none is added.
 fn refused(
     image: &MetadataImage,
     partitions: &[TopicPartition],
@@ -95,7 +95,7 @@ fn refused(
 ) -> Option<Vec<ErrorCode>> {
     let code = |(topic, index): &TopicPartition| {
         if version < FROM_BROKERS && is_internal(topic) {
-            // Offsets take part by AddOffsetsToTxn.
+            // Offsets are added with AddOffsetsToTxn.
             ErrorCode::TOPIC_AUTHORIZATION_FAILED
         } else if image.partition(topic, *index).is_none() {
             ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
@@ -107,7 +107,6 @@ fn refused(
     codes.iter().any(|code| *code != ErrorCode::OPERATION_NOT_ATTEMPTED).then_some(codes)
 }
 
-/// Codes as they belong to partitions, in the order of the request.
 fn results(
     topics: Vec<AddPartitionsToTxnTopic>,
     codes: Vec<ErrorCode>,
@@ -135,7 +134,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_write_that_is_not_committed_is_not_waited_for() {
+    async fn uncommitted_write_times_out() {
         let late = within(Duration::ZERO, pending()).await;
         assert_eq!(late, Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
         assert_eq!(within(Duration::ZERO, ready(Ok(()))).await, Ok(()));

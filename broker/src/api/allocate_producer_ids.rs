@@ -1,4 +1,4 @@
-//! AllocateProducerIds (KIP-730): a broker needs producer ids to give away.
+//! AllocateProducerIds (KIP-730): allocates a block of producer ids to a broker.
 
 use protocol::ErrorCode;
 use protocol::messages::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
@@ -18,7 +18,7 @@ pub(crate) async fn handle(
 ) -> AllocateProducerIdsResponse {
     let failed = |error_code: i16| AllocateProducerIdsResponse { error_code, ..Default::default() };
     let epoch = images.load().broker(request.broker_id).map(|registered| registered.epoch);
-    // This node's image may be behind what the broker knows of itself, never ahead of it.
+    // This node's image may lag behind the broker's current epoch, but never be ahead.
     if epoch.is_some_and(|epoch| epoch > request.broker_epoch) {
         return failed(ErrorCode::STALE_BROKER_EPOCH.0);
     }

@@ -1,4 +1,4 @@
-//! AlterPartition (KIP-497, KIP-903): a leader proposes who is in sync.
+//! AlterPartition (KIP-497, KIP-903): a leader proposes an ISR change.
 
 use protocol::ErrorCode;
 use protocol::messages::alter_partition_response::{PartitionData, TopicData};
@@ -10,7 +10,7 @@ use super::refusal;
 use crate::cluster::ControllerHandle;
 use crate::session::RequestContext;
 
-/// First version that names the ISR's registrations.
+/// First version with broker epochs in the ISR.
 const WITH_EPOCHS: i16 = 3;
 
 pub(crate) async fn handle(

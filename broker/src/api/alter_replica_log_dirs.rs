@@ -1,5 +1,5 @@
-//! AlterReplicaLogDirs (KIP-113): moves replicas of this broker to other log directories. The answer comes when the moves have begun;
-//! DescribeLogDirs says how far they are.
+//! AlterReplicaLogDirs (KIP-113): moves replicas between log directories. Responds once the moves
+//! have started. DescribeLogDirs reports their progress.
 
 use protocol::ErrorCode;
 use protocol::messages::alter_replica_log_dirs_response::{

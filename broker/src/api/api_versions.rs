@@ -1,4 +1,5 @@
-//! ApiVersions, versions 0 to 4: what is served (KIP-35), and the fallback for clients newer than we are (KIP-511).
+//! ApiVersions, versions 0 to 4: supported APIs (KIP-35) and the fallback for newer clients
+//! (KIP-511).
 
 use protocol::messages::api_versions_response::{
     ApiVersion, FinalizedFeatureKey, SupportedFeatureKey,
@@ -12,7 +13,8 @@ use crate::session::RequestContext;
 /// First version in which clients give their software's name and version.
 const SOFTWARE_VERSION: i16 = 3;
 
-/// First version whose clients take features that are supported from level 0 on. Others are told of the finalized levels alone.
+/// First version that accepts features with minimum level 0. Older clients get only their finalized
+/// levels.
 const WITH_LEVEL_0: i16 = 4;
 
 /// `request` is `None` when its version is unknown. Returns the version to answer in.
@@ -65,8 +67,8 @@ pub(crate) fn handle(
 fn range(key: ApiKey) -> ApiVersion {
     let versions = key.versions();
     let max_version = *versions.end() - i16::from(key.latest_unstable());
-    // librdkafka before 2.6 compresses only if Produce version 0 is listed (KAFKA-18659); it is refused
-    // all the same, as in Kafka.
+    // librdkafka before 2.6 compresses only if Produce v0 is listed (KAFKA-18659). As in Kafka, it
+    // is still rejected.
     let min_version = if key == ApiKey::Produce { 0 } else { *versions.start() };
     ApiVersion { api_key: key.into(), min_version, max_version }
 }

@@ -1,4 +1,4 @@
-//! BrokerHeartbeat (KIP-631, KIP-858): a broker is there, or wants to stop, or has a disk that takes no writes.
+//! BrokerHeartbeat (KIP-631, KIP-858): liveness, controlled shutdown and offline log directories.
 
 use protocol::messages::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use quorum::controller::BrokerHeartbeat;

@@ -83,7 +83,7 @@ fn change(entry: &alter_client_quotas_request::EntryData) -> Result<QuotaChange,
     Ok((Entity::from_parts(parts)?, ops.collect()))
 }
 
-/// It may quote the request, whose texts can be as long as the longest that a response can hold.
+/// Bounds the error message, which may quote request strings of the maximum length.
 fn message(error: &QuotaError) -> Str {
     const MAX_CHARS: usize = 1000;
     Str::from(error.to_string().chars().take(MAX_CHARS).collect::<String>())

@@ -1,4 +1,4 @@
-//! ConsumerGroupHeartbeat (KIP-848): a member of a consumer group joins, stays or leaves.
+//! ConsumerGroupHeartbeat (KIP-848).
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! How the topics of coordinators are created, when the first group or transactional id asks for its coordinator.
+//! Creates coordinator topics on the first lookup of a group or transactional id.
 
 use std::time::Duration;
 
@@ -14,18 +14,17 @@ use crate::config::Configs;
 use crate::peers::Channel;
 use crate::transactions::transactions_min_isr;
 
-/// A topic that coordinators keep what they know in, and the configs by which it is made.
+/// A coordinator's state topic and the configs used to create it.
 #[derive(Debug)]
 pub(super) struct CoordinatorTopic {
     pub(super) name: &'static str,
     partitions: &'static str,
     replication_factor: &'static str,
     segment_bytes: &'static str,
-    /// By the number of replicas; without it the brokers' `min.insync.replicas` holds, as for other topics.
+    /// Computes the minimum ISR from the replica count. If `None`, the broker default applies.
     min_insync_replicas: Option<fn(&Configs, usize) -> i64>,
 }
 
-/// Of groups and offsets.
 pub(super) const OFFSETS: CoordinatorTopic = CoordinatorTopic {
     name: OFFSETS_TOPIC,
     partitions: "offsets.topic.num.partitions",
@@ -34,7 +33,6 @@ pub(super) const OFFSETS: CoordinatorTopic = CoordinatorTopic {
     min_insync_replicas: None,
 };
 
-/// Of transactional ids.
 pub(super) const TRANSACTIONS: CoordinatorTopic = CoordinatorTopic {
     name: TRANSACTIONS_TOPIC,
     partitions: "transaction.state.log.num.partitions",
@@ -43,17 +41,16 @@ pub(super) const TRANSACTIONS: CoordinatorTopic = CoordinatorTopic {
     min_insync_replicas: Some(transactions_min_isr),
 };
 
-/// How long a request waits for the topic to be created.
 const CREATE_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a voter is asked whether it is a broker. One that does not answer is taken for a broker that has yet to come.
+/// Timeout for probing a voter's role. An unresponsive voter counts as a future broker.
 const ROLE_TIMEOUT: Duration = Duration::from_secs(1);
-/// What every broker serves, and no controller.
+/// An API served by every broker but not by controllers.
 const PRODUCE: i16 = ApiKey::Produce as i16;
 
 /// Creates the topic, and waits until this broker knows it.
 ///
 /// # Errors
-/// COORDINATOR_NOT_AVAILABLE, and why.
+/// COORDINATOR_NOT_AVAILABLE, with the reason.
 pub(super) async fn create(
     cluster: &Cluster,
     of: &CoordinatorTopic,
@@ -72,7 +69,7 @@ pub(super) async fn create(
     let answer = to_controller::call(cluster, &request, CREATE_TIMEOUT).await;
     let answer = answer.map_err(|e| failed(e.to_string()))?;
     let code = answer.topics.first().map_or(ErrorCode::NONE, |topic| ErrorCode(topic.error_code));
-    // Somebody else was faster.
+    // A concurrent request may have created it.
     if code != ErrorCode::NONE && code != ErrorCode::TOPIC_ALREADY_EXISTS {
         let message = answer.topics.into_iter().next().and_then(|topic| topic.error_message);
         let mut why = message.map_or_else(String::new, |m| m.to_string());
@@ -83,15 +80,15 @@ pub(super) async fn create(
         return Err(failed(why));
     }
     let known = cluster.image.wait_for(|image| image.topic(name).is_some());
-    // If it is not known yet, the client asks again.
+    // On timeout, the client retries.
     tokio::time::timeout(CREATE_TIMEOUT, known).await.ok();
     Ok(())
 }
 
-/// As many as the config says. While there are fewer brokers, the topic is not created and clients ask again, because it would keep
-/// too few replicas for good.
+/// Returns the configured replication factor. With fewer brokers, creation fails and clients retry,
+/// since the topic would otherwise keep too few replicas permanently.
 ///
-/// Where nobody has set the config, a cluster of one or two brokers works as it is.
+/// If the config is unset, the factor adapts to clusters of one or two brokers.
 async fn replication_factor(cluster: &Cluster, key: &str) -> i16 {
     let factor = i16::try_from(cluster.configs.static_long(key)).unwrap_or(i16::MAX);
     let registered = cluster.image().brokers().len();
@@ -102,7 +99,7 @@ async fn replication_factor(cluster: &Cluster, key: &str) -> i16 {
     factor.min(i16::try_from(brokers).unwrap_or(i16::MAX))
 }
 
-/// Brokers that have yet to register are known by the quorum that they belong to, or are to join.
+/// Counts registered brokers and those expected from current or planned quorum membership.
 async fn registered_or_to_come(cluster: &Cluster) -> usize {
     let image = cluster.image();
     let status = cluster.quorum.status().await;
@@ -115,7 +112,7 @@ async fn registered_or_to_come(cluster: &Cluster) -> usize {
     (image.brokers().len() + missing.len() - alone).max(servers.saturating_sub(alone))
 }
 
-/// Whether a node says that it is a controller and no broker: it will never register.
+/// Returns whether the node is a dedicated controller, which never registers.
 async fn is_controller_alone(cluster: &Cluster, id: i32) -> bool {
     let request = ApiVersionsRequest::default();
     let answer = cluster.peers.call(id, Channel::Control, 0, &request, ROLE_TIMEOUT).await;
@@ -126,7 +123,7 @@ impl CoordinatorTopic {
     fn topic(&self, configs: &Configs, replication_factor: i16) -> CreatableTopic {
         let mut topic_configs = vec![
             config("cleanup.policy", "compact"),
-            // Kafka lets this broker config be less than what it lets the topic config be.
+            // Kafka's minimum for the broker config is lower than for the topic config.
             config("segment.bytes", configs.static_long(self.segment_bytes).max(1024 * 1024)),
         ];
         if let Some(min_insync_replicas) = self.min_insync_replicas {

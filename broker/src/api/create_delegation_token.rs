@@ -30,7 +30,7 @@ pub(crate) async fn handle(
     response
 }
 
-/// As whom the token is to log in.
+/// Returns the principal that the token authenticates as.
 pub(crate) fn owner(request: &CreateDelegationTokenRequest, requester: &Principal) -> Principal {
     match request.owner_principal_name.as_deref() {
         None | Some("") => requester.clone(),
@@ -60,7 +60,7 @@ async fn create(
 ) -> Result<CreateDelegationTokenResponse, ErrorCode> {
     let requester = &ctx.identity.principal;
     check_client(&ctx.identity)?;
-    // Whoever logs in is a user: a token of another type could only pass for one.
+    // Authenticated principals are always users, so a token of another type would impersonate one.
     if owner.kind() != USER || request.renewers.iter().any(|of| of.principal_type != USER) {
         return Err(ErrorCode::INVALID_PRINCIPAL_TYPE);
     }

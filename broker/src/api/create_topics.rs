@@ -85,7 +85,7 @@ fn result(
     }
 }
 
-/// What holds for the topic (KIP-525): what the request set, and for the rest what the broker says.
+/// Returns the topic's effective configs (KIP-525): its overrides and the broker defaults.
 fn effective_configs(
     images: &ImageCell,
     configs: &Configs,

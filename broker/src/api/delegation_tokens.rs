@@ -1,4 +1,4 @@
-//! RenewDelegationToken and ExpireDelegationToken, and what all requests about tokens share.
+//! RenewDelegationToken, ExpireDelegationToken and shared token helpers.
 
 use protocol::ErrorCode;
 use protocol::messages::{
@@ -16,7 +16,7 @@ use crate::login::Authenticator;
 use crate::session::{Identity, Proof, RequestContext};
 
 pub(super) const EXPIRY: &str = "delegation.token.expiry.time.ms";
-/// Earlier versions of the responses that describe a token cannot say who asked for it.
+/// First response version with the token's requester.
 pub(super) const FIRST_WITH_REQUESTER: i16 = 3;
 
 pub(crate) async fn renew(
@@ -64,7 +64,7 @@ async fn change(
     submit(&cluster.controller, ChangeToken { id, principal, period_ms, now_ms }).await
 }
 
-/// Tokens are for clients with credentials of their own: a token must not prolong itself.
+/// Requires primary credentials, so that a token cannot renew itself.
 pub(crate) fn check_client(client: &Identity) -> Result<(), ErrorCode> {
     let is_known = client.proof == Proof::Credentials && client.principal != Principal::anonymous();
     is_known.then_some(()).ok_or(ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)
@@ -74,7 +74,7 @@ pub(super) fn key(auth: &Authenticator) -> Result<&TokenKey, ErrorCode> {
     auth.logins.token_key.as_ref().ok_or(ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED)
 }
 
-/// The period of a config, or a shorter one that the client asks for.
+/// Returns the configured period, or the requested one if shorter.
 pub(super) fn period(configs: &Configs, config: &str, asked_ms: i64) -> i64 {
     let longest = configs.static_long(config);
     if asked_ms > 0 { asked_ms.min(longest) } else { longest }

@@ -1,5 +1,5 @@
-//! DeleteRecords, versions 0 to 2: moves the log's start. Answered when the new start is durable here, and on all replicas
-//! that are alive (KIP-107): what is answered as deleted does not come back with another leader.
+//! DeleteRecords, versions 0 to 2: advances the log start offset. Responds once it is durable on
+//! all live replicas (KIP-107), so deleted records do not reappear after a failover.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use crate::image_cell::ImageCell;
 use crate::partition::PartitionsView;
 use crate::session::RequestContext;
 
-/// Longest wait: a client's absurd timeout must not hold its request for ever.
+/// Upper bound on the client's timeout.
 const MAX_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 
 pub(crate) async fn handle(

@@ -52,7 +52,7 @@ fn by_name_or_id(state: DeleteTopicState) -> TopicRef {
     }
 }
 
-/// The topic as the client named it, with why it is still there.
+/// Builds an error result that identifies the topic as the client did.
 fn failed(asked: &TopicRef, error_code: i16, error_message: Option<Str>) -> DeletableTopicResult {
     let (name, topic_id) = match asked {
         TopicRef::Name(name) => (Some(Str::from(name.clone())), Uuid::ZERO),

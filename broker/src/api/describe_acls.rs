@@ -1,4 +1,4 @@
-//! DescribeAcls, by this node's metadata.
+//! DescribeAcls, served from local metadata.
 
 use protocol::Str;
 use protocol::messages::delete_acls_request::DeleteAclsFilter;
@@ -52,7 +52,6 @@ fn describe(
     Ok(patterns.filter_map(resource).collect())
 }
 
-/// The ACLs of one resource pattern.
 fn resource(acls: &[&Acl]) -> Option<DescribeAclsResource> {
     let first = acls.first()?;
     let descriptions = acls.iter().map(|acl| AclDescription {

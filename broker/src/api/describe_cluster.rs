@@ -62,7 +62,7 @@ pub(crate) async fn handle(
     }
 }
 
-/// The answer on a controller listener: where the voters are.
+/// Describes the voters, for requests on a controller listener.
 async fn controllers(
     cluster: &Cluster,
     listeners: &Listeners,
@@ -97,7 +97,7 @@ async fn controllers(
     }
 }
 
-/// Where the quorum reaches a node, this one among them.
+/// Returns the quorum address of any node, including this one.
 pub(super) fn address(cluster: &Cluster, listeners: &Listeners, node: i32) -> Option<(Str, u16)> {
     if node == cluster.node_id {
         return Some(listeners.of_quorum().advertised.clone());
@@ -105,7 +105,7 @@ pub(super) fn address(cluster: &Cluster, listeners: &Listeners, node: i32) -> Op
     cluster.controllers.address(node).map(|(host, port)| (Str::from(host), port))
 }
 
-/// Where to look for a voter, which may have moved: for those who find out whether it is there.
+/// Returns a voter's possibly stale address, for callers that verify it.
 pub(super) fn voter_address(
     cluster: &Cluster,
     listeners: &Listeners,

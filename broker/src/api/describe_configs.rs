@@ -1,4 +1,4 @@
-//! DescribeConfigs: every config with its value, where it comes from, and what would hold without it.
+//! DescribeConfigs: each config's value, source and synonyms.
 
 use std::collections::HashSet;
 
@@ -48,13 +48,12 @@ pub(crate) async fn handle(
     DescribeConfigsResponse { results, ..Default::default() }
 }
 
-/// One config of a resource.
 struct Described {
     def: &'static ConfigDef,
-    /// Why setting it does nothing, if that is so.
+    /// The reason the config has no effect, if any.
     without_effect: Option<&'static str>,
     value: Option<String>,
-    /// First the layer that holds.
+    /// Values in order of precedence.
     entries: Vec<Entry>,
 }
 
@@ -63,7 +62,7 @@ fn describe(
     image: &MetadataImage,
     asked: &DescribeConfigsResource,
 ) -> Result<Vec<Described>, (ErrorCode, String)> {
-    // No keys are all keys, whether the list is missing or empty.
+    // A missing or empty list selects all keys.
     let keys = asked.configuration_keys.as_ref().filter(|keys| !keys.is_empty());
     let keys: Option<HashSet<&str>> = keys.map(|keys| keys.iter().map(|key| &**key).collect());
     let wanted =
@@ -125,7 +124,7 @@ impl Described {
         let hidden = self.def.is_sensitive();
         let shown = |value: Option<String>| value.filter(|_| !hidden).map(Str::from);
         let source = self.entries.first().map_or(Source::Default, |entry| entry.source);
-        // As in Kafka, what has no value is no synonym.
+        // As in Kafka, synonyms without a value are omitted.
         let entries = self.entries.into_iter().filter(|entry| synonyms && entry.value.is_some());
         DescribeConfigsResourceResult {
             name: Str::from(self.def.name),
@@ -146,7 +145,7 @@ impl Described {
     }
 }
 
-/// What tools show beside the config: Kafka's text, after the reason why the config does nothing here.
+/// Returns Kafka's documentation, prefixed with the reason if the config has no effect.
 fn documentation(def: &ConfigDef, without_effect: Option<&str>) -> Str {
     match without_effect {
         Some(reason) => Str::from(format!("Has no effect in Vltava: {reason} {}", def.doc)),

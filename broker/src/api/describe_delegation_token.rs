@@ -1,4 +1,4 @@
-//! DescribeDelegationToken: tokens with their HMACs. Its rule takes out those that the client may not see.
+//! DescribeDelegationToken: tokens with their HMACs. The authorization rule filters the response.
 
 use std::collections::HashSet;
 

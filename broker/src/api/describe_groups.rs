@@ -9,10 +9,10 @@ use protocol::{ErrorCode, Str};
 use crate::group::{GroupCoordinator, GroupDescription, MemberDescription};
 use crate::session::RequestContext;
 
-/// First version that says that a group does not exist; before, such a group is Dead.
+/// First version that reports a missing group as an error instead of as Dead.
 const GROUP_ID_NOT_FOUND_FROM: i16 = 6;
-/// Authorized operations: everything that can be done with a group (READ, DELETE, DESCRIBE, DESCRIBE_CONFIGS,
-/// ALTER_CONFIGS), as long as there is no authorizer.
+/// Authorized operations: everything that can be done with a group (READ, DELETE, DESCRIBE,
+/// DESCRIBE_CONFIGS, ALTER_CONFIGS), as long as there is no authorizer.
 pub(super) const ALL_OPERATIONS: i32 = 1 << 3 | 1 << 6 | 1 << 8 | 1 << 10 | 1 << 11;
 
 pub(crate) async fn handle(
@@ -36,7 +36,7 @@ pub(crate) async fn handle(
     DescribeGroupsResponse { groups: groups.collect(), ..Default::default() }
 }
 
-/// Each id once, in the order of the request: else a small request could have a large group copied without limit.
+/// Deduplicates ids in order, so a small request cannot copy a large group without limit.
 pub(super) fn distinct(group_ids: Vec<Str>) -> impl Iterator<Item = Str> {
     let mut seen = HashSet::new();
     group_ids.into_iter().filter(move |id| seen.insert(id.clone()))

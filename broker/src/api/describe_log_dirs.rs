@@ -1,5 +1,4 @@
-//! DescribeLogDirs (KIP-113, KIP-827): how much this broker's partitions take in each of its log directories, and how far those are that
-//! move to another one.
+//! DescribeLogDirs (KIP-113, KIP-827): partition sizes per log directory and the progress of moves.
 
 use protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 

@@ -1,4 +1,4 @@
-//! DescribeProducers (KIP-664): the producers with an id that have written to a partition, and their running transactions.
+//! DescribeProducers (KIP-664): a partition's active producers and their open transactions.
 
 use protocol::messages::describe_producers_response::{
     PartitionResponse, ProducerState, TopicResponse,
@@ -8,7 +8,7 @@ use protocol::messages::{DescribeProducersRequest, DescribeProducersResponse};
 use crate::partition::Partitions;
 use crate::session::RequestContext;
 
-/// Followers answer as well, with what they know.
+/// Handles the request. Followers also respond, from their local state.
 pub(crate) async fn handle(
     replicas: &Partitions,
     _ctx: &RequestContext,

@@ -13,9 +13,9 @@ use crate::cluster::metadata::METADATA_TOPIC;
 use crate::listener::Listeners;
 use crate::session::RequestContext;
 
-/// First version that says when replicas fetched.
+/// First version with fetch timestamps.
 const WITH_TIMES: i16 = 1;
-/// First version that says which folders, and where, the voters are.
+/// First version with directory ids and voter endpoints.
 const WITH_DIRECTORIES: i16 = 2;
 
 pub(crate) async fn handle(
@@ -77,7 +77,7 @@ fn describe(cluster: &Cluster, status: &QuorumStatus, version: i16) -> Partition
 
 fn state(cluster: &Cluster, replica: &ReplicaStatus, version: i16) -> ReplicaState {
     let (wall_ms, monotonic_ms) = (cluster.clock.now_ms(), cluster.clock.monotonic_ms());
-    // The quorum knows a clock that has nothing to do with the calendar.
+    // Convert the quorum's monotonic time to wall-clock time.
     let wall = |at: Option<u64>| {
         at.map_or(-1, |at| {
             wall_ms - i64::try_from(monotonic_ms.saturating_sub(at)).unwrap_or(i64::MAX)
@@ -100,7 +100,7 @@ fn state(cluster: &Cluster, replica: &ReplicaStatus, version: i16) -> ReplicaSta
     }
 }
 
-/// The voters at their controller listeners, as in Kafka. Without one, at the listener by which the client has come.
+/// Returns the voters' controller endpoints, as Kafka does, or else those of the client's listener.
 fn nodes(
     cluster: &Cluster,
     listeners: &Listeners,
@@ -120,7 +120,7 @@ fn nodes(
         let name = match listeners.controller_name() {
             Some(name) => name.clone(),
             None if registered.is_some() => listeners.primary().name.clone(),
-            // Controllers alone are no registered brokers.
+            // Dedicated controllers have no broker registration.
             None => Str::from("CONTROLLER"),
         };
         Some(Listener { name, host, port })

@@ -9,7 +9,7 @@ use super::refusal;
 use crate::cluster::ControllerHandle;
 use crate::session::RequestContext;
 
-/// First version that says which kind of election; before, the preferred replica is elected.
+/// First version with an election type. Earlier ones imply a preferred election.
 const WITH_TYPE: i16 = 1;
 const UNCLEAN: i8 = 1;
 

@@ -1,4 +1,5 @@
-//! EndTxn, versions 0 to 5: a producer commits or aborts its transaction. By version 5 it gets the epoch of the next one (KIP-890).
+//! EndTxn, versions 0 to 5: commits or aborts a transaction. Version 5 returns the next epoch
+//! (KIP-890).
 
 use protocol::messages::{EndTxnRequest, EndTxnResponse};
 use transactions::coordinator::End;

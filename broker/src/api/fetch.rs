@@ -1,8 +1,8 @@
-//! Fetch, versions 4 to 18. Hot path: what is there is answered at once on the connection's task; only a fetch that must wait,
-//! for records or for the disk, is boxed.
+//! Fetch, versions 4 to 18. Hot path: available data is returned directly on the connection's task.
+//! Only a fetch that waits for records or the disk is boxed.
 //!
-//! Followers have fetch sessions (KIP-227, [`session`]): what nothing happens to is neither asked for nor answered. Clients
-//! are told session id 0, which the protocol allows.
+//! Followers use fetch sessions (KIP-227, [`session`]) to omit idle partitions. Clients get session
+//! id 0, which the protocol allows.
 
 mod elsewhere;
 mod follower;
@@ -33,18 +33,18 @@ use crate::session::{CloseReason, RequestContext};
 const TOPIC_ID_VERSION: i16 = 13;
 /// First version whose clients know zstd (KIP-110).
 const ZSTD_VERSION: i16 = 10;
-/// First version whose clients take another replica to read from (KIP-392).
+/// First version with a preferred read replica (KIP-392).
 const RACK_VERSION: i16 = 11;
 /// First version with leader hints and divergence (KIP-320, KIP-595).
 const EPOCH_VERSION: i16 = 12;
-/// Most bytes of records in one response, whatever is asked for: its length must fit into 31 bits.
+/// Hard limit on record bytes per response, whose length must fit in 31 bits.
 const MAX_RESPONSE_BYTES: usize = 1024 * 1024 * 1024;
 /// Longest long poll.
 const MAX_WAIT_MS: u64 = 5 * 60 * 1000;
 const READ_COMMITTED: i8 = 1;
 
-/// Answers at once, or when there are `min_bytes`, or when the client's wait is over. `refused`: the topics that the authorizer has taken
-/// out of the request.
+/// Responds once `min_bytes` are available or the maximum wait elapses. `refused` holds the topics
+/// that the authorizer removed.
 pub(crate) fn handle(
     broker: &Arc<Broker>,
     ctx: RequestContext,
@@ -84,7 +84,6 @@ pub(crate) fn handle(
     Ok(Reply::Exclusive(Box::pin(wait_for_more(Arc::new(fetch)))))
 }
 
-/// Reads from the disk on a thread that may wait for it.
 async fn read_blocking(fetch: Arc<Fetch>) -> Result<Vec<Segment>, CloseReason> {
     let reader = Arc::clone(&fetch);
     let round = tokio::task::spawn_blocking(move || reader.read(false))
@@ -98,7 +97,7 @@ async fn wait_for_more(fetch: Arc<Fetch>) -> Result<Vec<Segment>, CloseReason> {
     let deadline = Instant::now() + Duration::from_millis(wait_ms);
     let wait = FetchWait::new();
     loop {
-        // Watch first, then look: news in between wake the wait.
+        // Register before reading, so that no wakeup is lost.
         fetch.watch(&wait);
         let round = fetch.read(true);
         if round.must_block {
@@ -125,19 +124,19 @@ struct Fetch {
     ctx: RequestContext,
     request: FetchRequest,
     reader: Reader,
-    /// Of a follower: what became of each partition's part, in the request's order; whether it is to be answered at once.
+    /// For a follower, each partition's result in request order: whether to respond immediately.
     noted: Vec<Result<bool, ErrorCode>>,
-    /// What the client may not read.
+    /// Topics that the client is not authorized to read.
     refused: Vec<FetchableTopicResponse>,
 }
 
-/// What one pass over all partitions gave.
+/// The result of one pass over all partitions.
 struct Round {
     response: FetchResponse,
     bytes: usize,
-    /// There are more records than the client gave room for: no wait would bring it more of them.
+    /// Whether the size limit was reached, so waiting cannot add records.
     has_more: bool,
-    /// Something other than records is to be told.
+    /// Whether there is something other than records to report.
     has_news: bool,
     must_block: bool,
 }
@@ -165,7 +164,7 @@ impl Fetch {
         encode_response(&self.ctx, &round.response)
     }
 
-    /// Counts what a client is sent, once a response: what was read in vain on the way to it is not sent.
+    /// Counts the bytes sent, once per response, excluding discarded reads.
     fn count_fetched(&self, round: &Round) {
         self.broker.metrics.bytes_out.inc_by(round.bytes as u64);
         if round.bytes == 0 {
@@ -209,7 +208,7 @@ impl Fetch {
         }
     }
 
-    /// Reads all partitions in the request's order until the bytes are used up. With `cached` no disk is waited for.
+    /// Reads partitions in request order up to the size limit. With `cached`, never blocks on disk.
     fn read(&self, cached: bool) -> Round {
         let view = self.broker.partitions.view();
         let max_bytes =
@@ -288,7 +287,7 @@ impl Fetch {
             });
             data.aborted_transactions = Some(aborted.collect());
         }
-        // Older versions cannot say it.
+        // Older versions lack these fields.
         let says_epochs = self.ctx.api_version >= EPOCH_VERSION;
         if let Some(diverging) = read.diverging.filter(|_| says_epochs) {
             let (epoch, end_offset) = (diverging.epoch, diverging.end_offset);

@@ -1,5 +1,5 @@
-//! FindCoordinator: which broker leads the partition of `__consumer_offsets` or `__transaction_state` that a group or a transactional id
-//! lives in. The first one asked for creates the topic.
+//! FindCoordinator: returns the leader of a key's partition of `__consumer_offsets` or
+//! `__transaction_state`. The first lookup creates the topic.
 
 use std::sync::Arc;
 
@@ -59,7 +59,8 @@ pub(crate) async fn handle(
     }
 }
 
-/// Where there were some before they were turned off, those that are open must be able to end.
+/// Returns whether transactions were never used. Open ones must be able to end after the feature is
+/// disabled.
 fn never_had_transactions(image: &MetadataImage) -> bool {
     are_off(image) && image.topic(TRANSACTIONS.name).is_none()
 }

@@ -32,10 +32,10 @@ pub(crate) async fn handle(
     IncrementalAlterConfigsResponse { responses, ..Default::default() }
 }
 
-/// A change, or why the request for it makes no sense.
+/// A parsed change or its validation error.
 pub(super) type Asked = Result<ResourceChange, (ErrorCode, String)>;
 
-/// Submits the changes that make sense in one command; one code and message for each, in their order.
+/// Submits the valid changes as one command. Returns a code and message for each, in order.
 pub(super) async fn alter(
     controller: &ControllerHandle,
     asked: Vec<Asked>,

@@ -1,5 +1,5 @@
-//! InitProducerId, versions 0 to 6: an id for an idempotent producer; for a transactional one, id and epoch that fence whoever had its
-//! transactional id before.
+//! InitProducerId, versions 0 to 6: assigns a producer id and, for a transactional id, an epoch
+//! that fences its previous producer.
 
 use protocol::messages::{InitProducerIdRequest, InitProducerIdResponse};
 use protocol::{ErrorCode, Str};
@@ -41,7 +41,8 @@ pub(crate) async fn handle(
     }
 }
 
-/// A producer that asks again with its old id and epoch (KIP-360) gets a new id as well: its sequences start anew in either case.
+/// Assigns a new id, even if the request has an old id and epoch (KIP-360). Sequences restart
+/// either way.
 async fn idempotent(
     cluster: &Cluster,
     producer_ids: &ProducerIds,
@@ -73,7 +74,7 @@ async fn transactional(
     transactions.init_producer_id(id, Initialize { timeout_ms, expected }).await
 }
 
-/// Who asks, when it goes on after an error (KIP-360).
+/// Returns the id and epoch of a producer that is recovering from an error (KIP-360).
 fn expected(request: &InitProducerIdRequest) -> Result<Option<Producer>, ErrorCode> {
     match (request.producer_id, request.producer_epoch) {
         (-1, -1) => Ok(None),

@@ -9,7 +9,7 @@ use protocol::{ErrorCode, Str};
 use crate::group::GroupCoordinator;
 use crate::session::RequestContext;
 
-/// First version in which a new member must come back with its id (KIP-394).
+/// First version in which a new member must rejoin with its assigned id (KIP-394).
 const REQUIRES_MEMBER_ID_FROM: i16 = 4;
 /// First version in which the protocol's name may be null.
 const NULLABLE_PROTOCOL_FROM: i16 = 7;
@@ -30,14 +30,14 @@ pub(crate) async fn handle(
     response(answer, version)
 }
 
-/// Strings and bytes are copied: those of the request keep its whole frame in memory.
+/// Converts the request, copying strings and bytes so that its frame can be freed.
 fn join(request: &JoinGroupRequest, ctx: &RequestContext, version: i16) -> Join {
     let client_id = ctx.client_id.as_deref().unwrap_or_default();
     let instance_id = request.group_instance_id.as_deref().map(Str::copy);
     let name = instance_id.as_deref().unwrap_or(client_id);
     let copy = |metadata: &Bytes| Bytes::copy_from_slice(metadata);
     Join {
-        // The coordinator gives it.
+        // Assigned by the coordinator.
         request: 0,
         member_id: Str::copy(&request.member_id),
         fresh_member_id: Str::from(format!("{name}-{}", random_uuid())),

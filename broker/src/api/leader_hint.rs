@@ -1,4 +1,4 @@
-//! Where a client that asked the wrong broker should have asked (KIP-951): it need not ask for metadata first.
+//! Leader hints (KIP-951), which save a misdirected client a metadata request.
 
 use std::collections::BTreeMap;
 
@@ -12,12 +12,12 @@ use crate::listener::Listeners;
 pub(super) const PRODUCE_VERSION: i16 = 10;
 pub(super) const FETCH_VERSION: i16 = 16;
 
-/// Whether `code` says that the client knows the wrong leader.
+/// Returns whether `code` indicates stale leader metadata.
 pub(super) fn helps(code: ErrorCode) -> bool {
     matches!(code, ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::FENCED_LEADER_EPOCH)
 }
 
-/// A leader, as the client's listener has it.
+/// A leader's endpoint on the client's listener.
 #[derive(Debug)]
 pub(super) struct Node {
     pub(super) id: i32,
@@ -35,12 +35,11 @@ pub(super) struct Hints<'a> {
 }
 
 impl<'a> Hints<'a> {
-    /// For a client that has come by `listener`.
     pub(super) fn new(listeners: &'a Listeners, listener: &'a str) -> Self {
         Self { listeners, listener, nodes: BTreeMap::new() }
     }
 
-    /// Leader and epoch of a partition; `None` when it has no leader that could be asked.
+    /// Returns a partition's leader and epoch, or `None` if no leader is reachable.
     pub(super) fn leader(
         &mut self,
         image: &MetadataImage,

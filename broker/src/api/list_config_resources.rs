@@ -1,4 +1,5 @@
-//! ListConfigResources (KIP-1142): what has configs of its own; version 0 lists client metrics, of which there are none.
+//! ListConfigResources (KIP-1142). Version 0 lists client metrics resources, of which there are
+//! none.
 
 use protocol::Str;
 use protocol::messages::list_config_resources_response::ConfigResource as Listed;

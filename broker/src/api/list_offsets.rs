@@ -14,20 +14,20 @@ const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 /// KIP-734.
 const MAX_TIMESTAMP: i64 = -3;
-/// KIP-405: what is on this broker's disk, which is everything.
+/// KIP-405: the earliest local offset. All data is local.
 const EARLIEST_LOCAL: i64 = -4;
-/// KIP-1005, KIP-1023: nothing is in a remote store, nothing waits to be.
+/// KIP-1005, KIP-1023: no data is tiered or pending upload.
 const LATEST_TIERED: i64 = -5;
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
 const READ_COMMITTED: i8 = 1;
 
-/// First version that can say a leader epoch.
+/// First version with a leader epoch.
 const LEADER_EPOCH_VERSION: i16 = 4;
 /// First version whose clients know OFFSET_NOT_AVAILABLE (KIP-207).
 const NOT_AVAILABLE_VERSION: i16 = 5;
 
-/// Searches by time read from the disk and run on a thread that may wait for it.
+/// Handles the request. Timestamp lookups read from disk on a blocking thread.
 pub(crate) async fn handle(
     replicas: &Partitions,
     _ctx: &RequestContext,
@@ -112,7 +112,7 @@ fn find(
     ))
 }
 
-/// With NONE: there is no such record.
+/// Builds a result without an offset. NONE means that no record matched.
 fn failure(partition_index: i32, code: ErrorCode) -> ListOffsetsPartitionResponse {
     ListOffsetsPartitionResponse {
         partition_index,

@@ -1,4 +1,4 @@
-//! ListPartitionReassignments (KIP-455): any broker's image tells.
+//! ListPartitionReassignments (KIP-455), served from local metadata.
 
 use protocol::messages::list_partition_reassignments_response::{
     OngoingPartitionReassignment, OngoingTopicReassignment,

@@ -1,4 +1,5 @@
-//! ListTransactions, filtered by state and producer, by duration (version 1), and by a pattern of the id (version 2).
+//! ListTransactions, filtered by state and producer, by duration (version 1), and by a pattern of
+//! the id (version 2).
 
 use protocol::ErrorCode;
 use protocol::messages::{ListTransactionsRequest, ListTransactionsResponse};

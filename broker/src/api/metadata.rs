@@ -1,4 +1,4 @@
-//! Metadata, versions 0 to 13, with topics created by use.
+//! Metadata, versions 0 to 13, including topic auto-creation.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,14 +21,14 @@ use crate::session::RequestContext;
 
 /// First version in which a request of no topics means none; before, it means all.
 const EMPTY_IS_NONE_VERSION: i16 = 1;
-/// First version in which the client says whether topics may be created; before, they may.
+/// First version in which the client can disable auto-creation.
 const AUTO_CREATE_VERSION: i16 = 4;
 /// How long a request for metadata waits for topics that it creates.
 const CREATE_TIMEOUT_MS: i32 = 3_000;
-/// Topics that one request may create.
+/// Maximum topics auto-created per request.
 const MAX_CREATED_PER_REQUEST: usize = 1_000;
-/// Read, write, create, delete, alter, describe, describe configs, alter configs: `AclOperation` codes as bits (KIP-430).
-/// Everybody may do everything where there is no authorizer.
+/// Read, write, create, delete, alter, describe, describe configs and alter configs as
+/// `AclOperation` bits (KIP-430). All are allowed without an authorizer.
 pub(super) const TOPIC_OPERATIONS: i32 = 0b1101_1111_1000;
 /// Create, alter, describe, cluster action, describe configs, alter configs, idempotent write.
 pub(super) const CLUSTER_OPERATIONS: i32 = 0b1_1111_1010_0000;
@@ -72,8 +72,8 @@ pub(crate) async fn handle(
     response
 }
 
-/// Creates the topics that do not exist yet, as a use of them asks for. What cannot be created is answered as unknown
-/// or invalid by the lookup that follows.
+/// Auto-creates missing topics. The subsequent lookup reports failures as unknown or invalid
+/// topics.
 async fn create_missing(
     broker: &Arc<Broker>,
     ctx: &RequestContext,
@@ -83,7 +83,8 @@ async fn create_missing(
     if !broker.configs.broker_bool(&image, "auto.create.topics.enable") {
         return;
     }
-    // The controller sees this broker, not the client. A topic may have been deleted since the request was authorized.
+    // The controller sees this broker, not the client. A topic may have been deleted since the
+    // request was authorized.
     let access = Access::of(broker, ctx, ApiKey::Metadata);
     let missing = wanted
         .iter()
@@ -106,7 +107,7 @@ async fn create_missing(
     let timeout = Duration::from_millis(CREATE_TIMEOUT_MS as u64);
     match to_controller::call(&broker.cluster, &request, timeout).await {
         Ok(answer) => {
-            // What was created is on its way here.
+            // Wait for the new topics to reach the local image.
             let created = |image: &MetadataImage| {
                 answer.topics.iter().all(|topic| {
                     topic.error_code != ErrorCode::NONE.0 || image.topic(&topic.name).is_some()
@@ -121,7 +122,7 @@ async fn create_missing(
     }
 }
 
-/// As this broker's own properties say; where they say nothing, the active controller decides.
+/// Uses this broker's static defaults, leaving unset ones to the active controller.
 pub(super) fn by_default(configs: &Configs, name: &Str) -> CreatableTopic {
     let own = |key: &str| configs.is_static(key).then(|| configs.static_long(key));
     let partitions = own("num.partitions").and_then(|count| i32::try_from(count).ok());
@@ -195,7 +196,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_brokers_own_numbers_count_for_topics_that_it_makes() {
+    fn auto_creation_uses_local_broker_defaults() {
         let made = |properties: &[(&str, &str)]| {
             let owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
             let properties: BTreeMap<_, _> = properties.iter().map(owned).collect();

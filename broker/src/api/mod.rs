@@ -1,8 +1,8 @@
-//! One file an API, named as Kafka names its message.
+//! Request handlers, one file per API, named after Kafka's messages.
 //!
-//! A handler turns a request into a response; it must not know sockets or files. Those of `produce` and `fetch` are on
-//! the hot path: they return a [`crate::connection::Reply`] and allocate nothing for a record. All others are
-//! `async fn handle(services.., ctx, request, version) -> Response`.
+//! A handler turns a request into a response; it must not know sockets or files. Those of `produce`
+//! and `fetch` are on the hot path: they return a [`crate::connection::Reply`] and allocate nothing
+//! for a record. All others are `async fn handle(services.., ctx, request, version) -> Response`.
 
 mod acls;
 pub(crate) mod add_offsets_to_txn;
@@ -81,7 +81,7 @@ use quorum::node::ProposeError;
 
 use crate::cluster::SubmitError;
 
-/// Clients of old versions do not know PRODUCER_FENCED, and take INVALID_PRODUCER_EPOCH for the same.
+/// Maps PRODUCER_FENCED to INVALID_PRODUCER_EPOCH for old clients.
 fn as_fenced(code: ErrorCode, knows_fenced: bool) -> ErrorCode {
     if code == ErrorCode::PRODUCER_FENCED && !knows_fenced {
         ErrorCode::INVALID_PRODUCER_EPOCH
@@ -90,8 +90,7 @@ fn as_fenced(code: ErrorCode, knows_fenced: bool) -> ErrorCode {
     }
 }
 
-/// The error code and message for a command that could not be carried out at all. Another controller is what clients and
-/// brokers try next, so they are told to.
+/// Maps a failed submission to an error that makes clients and brokers retry on another controller.
 fn refusal(error: &SubmitError) -> (i16, Option<Str>) {
     let code = match error {
         SubmitError::Quorum(ProposeError::NotLeader { .. } | ProposeError::Lost) => {

@@ -1,6 +1,7 @@
 //! CreateTopics, CreatePartitions and DeleteTopics under `controller_mutation_rate` (KIP-599).
 //!
-//! Each topic costs its partitions. One that is refused for another reason costs nothing, so a request that creates is validated first.
+//! Each topic costs its partition count. Invalid topics cost nothing, so creations are validated
+//! first.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -132,7 +133,7 @@ impl<'a> Budget<'a> {
         Some(Self { broker, quota, is_strict, delay_ms: 0 })
     }
 
-    /// Counts the topics that have a cost, in their order, and takes those out that the quota refuses.
+    /// Charges topics in order and removes those that exceed the quota.
     fn take_refused<T>(
         &mut self,
         topics: &mut Vec<T>,

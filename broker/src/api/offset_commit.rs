@@ -15,9 +15,8 @@ use crate::group::{CommitPartition, Committer, GroupCoordinator};
 use crate::image_cell::ImageCell;
 use crate::session::RequestContext;
 
-/// First version that names topics by id.
 const TOPIC_IDS_FROM: i16 = 10;
-/// First version that can be told that a group does not exist.
+/// First version that supports GROUP_ID_NOT_FOUND.
 const GROUP_ID_NOT_FOUND_FROM: i16 = 9;
 
 pub(crate) async fn handle(
@@ -62,7 +61,7 @@ pub(crate) async fn handle(
     OffsetCommitResponse { topics: topics.collect(), ..Default::default() }
 }
 
-/// What can be committed, and a code for each partition of each topic.
+/// Returns the valid offsets and an error code per partition.
 fn check(
     images: &ImageCell,
     configs: &Configs,

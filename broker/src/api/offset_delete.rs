@@ -1,4 +1,4 @@
-//! OffsetDelete: forgets committed offsets of topics that the group does not consume.
+//! OffsetDelete: deletes committed offsets of topics that the group does not consume.
 
 use protocol::messages::offset_delete_response::{
     OffsetDeleteResponsePartition, OffsetDeleteResponseTopic,

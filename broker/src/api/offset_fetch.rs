@@ -15,9 +15,8 @@ use crate::session::RequestContext;
 
 /// First version with several groups.
 pub(crate) const BATCHED_FROM: i16 = 8;
-/// First version that names topics by id.
 pub(crate) const TOPIC_IDS_FROM: i16 = 10;
-/// First version with an error of the whole answer; before, each partition carries it.
+/// First version with a top-level error. Earlier ones repeat it per partition.
 pub(crate) const TOP_LEVEL_ERROR_FROM: i16 = 2;
 
 pub(crate) async fn handle(
@@ -101,7 +100,8 @@ fn group_by_topic_names(
     }
 }
 
-/// A topic id that is not known is answered so; among all offsets of a group, those of deleted topics are left out.
+/// Fetches by topic id. Unknown ids are errors, but deleted topics are omitted when fetching all
+/// offsets.
 fn group_by_topic_ids(
     coordinator: &GroupCoordinator,
     image: &MetadataImage,

@@ -1,4 +1,5 @@
-//! OffsetForLeaderEpoch, versions 2 to 4: where a leader epoch ends in our log (KIP-101, KIP-279, KIP-320).
+//! OffsetForLeaderEpoch, versions 2 to 4: where a leader epoch ends in our log (KIP-101, KIP-279,
+//! KIP-320).
 
 use protocol::ErrorCode;
 use protocol::messages::offset_for_leader_epoch_request::OffsetForLeaderPartition;
@@ -21,7 +22,7 @@ pub(crate) async fn handle(
         let partitions = topic.partitions.iter().map(|wanted| {
             let found = find(&view, &topic.topic, wanted);
             let (code, (leader_epoch, end_offset)) = match found {
-                // Nothing is known of the epoch.
+                // The epoch is unknown.
                 Ok(found) => (ErrorCode::NONE, found.unwrap_or((-1, -1))),
                 Err(code) => (code, (-1, -1)),
             };

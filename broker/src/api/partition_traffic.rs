@@ -1,4 +1,4 @@
-//! PartitionTraffic: one of our own, by which the active controller learns what other brokers have measured (see
+//! PartitionTraffic: a custom API that reports measured traffic to the active controller (see
 //! `common/protocol/schemas/own` and [`crate::traffic`]).
 
 use protocol::ErrorCode;

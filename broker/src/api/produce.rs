@@ -1,6 +1,7 @@
-//! Produce, versions 3 to 13. Hot path: nothing is allocated for a record, nothing boxed unless the answer must wait.
+//! Produce, versions 3 to 13. Hot path: no allocation per record, and no boxing unless the response
+//! must wait.
 //!
-//! Before the first batch of a transaction the transaction's coordinator is asked ([`transactional`]).
+//! A transaction's first batch is verified with its coordinator ([`transactional`]).
 
 mod transactional;
 
@@ -24,13 +25,12 @@ use crate::partition::{
 };
 use crate::session::{CloseReason, RequestContext};
 
-/// First version that names topics by id.
 const TOPIC_ID_VERSION: i16 = 13;
-/// Longest wait for a commit: a client's absurd timeout must not hold its request for ever.
+/// Upper bound on the client's timeout.
 const MAX_TIMEOUT_MS: u64 = 10 * 60 * 1000;
 
-/// Appends to all partitions at once, on the connection's task; then waits if the client wants acks=all. `refused`: the topics that
-/// the authorizer has taken out of the request.
+/// Appends to all partitions on the connection's task, then waits if acks=all. `refused` holds the
+/// topics that the authorizer removed.
 pub(crate) fn handle(
     broker: &Arc<Broker>,
     ctx: RequestContext,
@@ -43,8 +43,8 @@ pub(crate) fn handle(
     append(broker, ctx, &request, refused, &[])
 }
 
-/// `shown`: of each partition's batch, in order, that its transaction was verified, or why it is refused; empty where nothing had to be
-/// verified.
+/// Appends the batches. `shown` has each batch's verification result, or is empty if none was
+/// needed.
 fn append(
     broker: &Arc<Broker>,
     ctx: RequestContext,
@@ -91,14 +91,14 @@ fn append(
     })))
 }
 
-/// What was appended, and is not told yet.
+/// A pending response for appended batches.
 struct Answer {
     ctx: RequestContext,
     response: ProduceResponse,
 }
 
 impl Answer {
-    /// The answer to acks=all: with a success only for what the outcome says is committed.
+    /// Builds the acks=all response, in which only committed partitions succeed.
     fn committed(
         mut self,
         broker: &Broker,
@@ -118,7 +118,6 @@ impl Answer {
         if wrong { self.named(broker).encode() } else { self.encode() }
     }
 
-    /// With the leaders of the partitions that this broker does not lead.
     fn named(mut self, broker: &Broker) -> Self {
         name_leaders(broker, &self.ctx, &mut self.response);
         self
@@ -129,7 +128,7 @@ impl Answer {
     }
 }
 
-/// Tells a client that asked the wrong broker whom to ask (KIP-951).
+/// Adds leader hints for partitions led elsewhere (KIP-951).
 fn name_leaders(broker: &Broker, ctx: &RequestContext, response: &mut ProduceResponse) {
     let version = ctx.api_version;
     if version < leader_hint::PRODUCE_VERSION {
@@ -161,7 +160,6 @@ fn name_leaders(broker: &Broker, ctx: &RequestContext, response: &mut ProduceRes
     response.node_endpoints = hints.nodes().map(endpoint).collect();
 }
 
-/// One request being appended.
 struct Append<'a> {
     broker: &'a Broker,
     view: Arc<PartitionsView>,
@@ -171,7 +169,7 @@ struct Append<'a> {
     valid_acks: bool,
     /// The first failure, for acks=0.
     failed: Option<ErrorCode>,
-    /// Partitions so far: names each in the failures of the wait.
+    /// Number of partitions so far, used to index wait failures.
     parts: usize,
     is_transactional: bool,
     shown: &'a [Result<Option<Verification>, ErrorCode>],

@@ -1,4 +1,4 @@
-//! QuorumMessage: one of our own, by which nodes' quorums speak (see `common/protocol/schemas/own`).
+//! QuorumMessage: a custom API that carries Raft messages (see `common/protocol/schemas/own`).
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::cluster::Cluster;
 use crate::listener::Listeners;
 use crate::session::RequestContext;
 
-/// Nobody waits longer for an answer.
+/// No sender waits longer than this.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) async fn handle(
@@ -53,7 +53,8 @@ pub(crate) async fn handle(
     }
 }
 
-/// The sender may have been told of no voter but those that the cluster began with, so it is told where the leader is.
+/// Builds the response with the leader's address, since the sender may know only the initial
+/// voters.
 fn answer(cluster: &Cluster, listeners: &Listeners, response: &Response) -> QuorumMessageResponse {
     let (host, port) =
         response.leader.and_then(|id| voter_address(cluster, listeners, id)).unwrap_or_default();

@@ -56,7 +56,8 @@ async fn change(
     }
 }
 
-/// Whether a change does not say which data folder it means. A voter that has never been there has none: it can be removed without.
+/// Returns whether a required directory id is missing. A voter that never started can be removed
+/// without one.
 async fn lacks_directory(quorum: &QuorumHandle, change: VoterChange) -> bool {
     match change {
         VoterChange::Add(voter) => voter.directory_id.is_zero(),

@@ -1,4 +1,4 @@
-//! What Metadata says of brokers that do not have the listener by which the client has come.
+//! Metadata responses for brokers that lack the client's listener.
 
 use protocol::ErrorCode;
 use protocol::messages::MetadataResponse;
@@ -33,7 +33,7 @@ pub(super) fn add_brokers(
         return;
     }
     if without.contains(&response.controller_id) {
-        // Every broker passes on what the controller decides.
+        // Any broker can forward requests to the controller.
         response.controller_id = response.brokers.first().map_or(-1, |broker| broker.node_id);
     }
     let code = if version >= LISTENER_NOT_FOUND_VERSION {

@@ -1,4 +1,4 @@
-//! Config resources as the config APIs number them.
+//! Resource types of the config APIs.
 
 use protocol::Str;
 use quorum::record::ConfigResource;
@@ -10,10 +10,9 @@ pub(super) const BROKER: i8 = 4;
 /// `ConfigResource.Type.GROUP`.
 pub(crate) const GROUP: i8 = 32;
 
-/// A resource that has no configs here, or that is named wrongly.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub(super) enum ResourceError {
-    /// Loggers, client metrics and what is yet to be invented.
+    /// Loggers, client metrics and unknown types.
     #[error("config resources of type {0} are not served")]
     Type(i8),
     /// A broker is named by its id, all brokers by an empty name.
@@ -21,7 +20,6 @@ pub(super) enum ResourceError {
     BrokerName(String),
 }
 
-/// The resource that type and name of a request mean.
 pub(super) fn parse(resource_type: i8, name: &Str) -> Result<ConfigResource, ResourceError> {
     match resource_type {
         TOPIC => Ok(ConfigResource::Topic(name.to_string())),
@@ -40,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn resources_are_told_apart_by_type_and_name() {
+    fn parses_resources_by_type_and_name() {
         let parse = |kind, name: &'static str| parse(kind, &Str::from(name));
         assert_eq!(parse(TOPIC, "t"), Ok(ConfigResource::Topic("t".into())));
         assert_eq!(parse(BROKER, ""), Ok(ConfigResource::Broker(None)));

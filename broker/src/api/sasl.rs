@@ -1,4 +1,5 @@
-//! SaslHandshake and SaslAuthenticate where no login is due: [`crate::login`] answers all others before they get here.
+//! SaslHandshake and SaslAuthenticate when no authentication is expected. [`crate::login`] handles
+//! the normal case.
 
 use protocol::messages::{
     SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,

@@ -1,5 +1,4 @@
-//! StreamsGroupHeartbeat (KIP-1071): a member of a streams group joins, stays or leaves. The internal topics that its group misses are
-//! created before it is answered.
+//! StreamsGroupHeartbeat (KIP-1071). Creates missing internal topics before responding.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,9 +20,10 @@ use crate::context::Broker;
 use crate::partition::is_internal;
 use crate::session::RequestContext;
 
-/// How long a heartbeat waits for the controller; the next one tries again. The member's session runs meanwhile.
+/// How long a heartbeat waits for the controller; the next one tries again. The member's session
+/// runs meanwhile.
 const CREATE_TIMEOUT: Duration = Duration::from_secs(2);
-/// So many topics that a member may not create are named to it.
+/// Maximum unauthorized topics listed in the response.
 const MAX_DENIED_NAMES: usize = 20;
 
 pub(crate) async fn handle(
@@ -57,7 +57,6 @@ pub(crate) async fn handle(
     response
 }
 
-/// Whether an application may use topics of the names in its topology.
 pub(crate) fn check_names(topology: &Topology) -> Result<(), String> {
     for name in topic_names(topology) {
         check_topic_name(name).map_err(|why| format!("A topic of the topology: {why}"))?;
@@ -68,7 +67,6 @@ pub(crate) fn check_names(topology: &Topology) -> Result<(), String> {
     Ok(())
 }
 
-/// All topics that a topology names.
 pub(crate) fn topic_names(topology: &Topology) -> impl Iterator<Item = &Str> {
     topology.subtopologies.iter().flat_map(|of| {
         let internal = of.repartition_source_topics.iter().chain(&of.state_changelog_topics);
@@ -96,7 +94,7 @@ fn authorize_creation(
     Ok(())
 }
 
-/// The error says why the first topic was not created that was not.
+/// Creates the topics and returns the first failure.
 async fn create(
     broker: &Arc<Broker>,
     ctx: &RequestContext,
@@ -104,7 +102,7 @@ async fn create(
 ) -> Result<(), String> {
     authorize_creation(broker, ctx, missing)?;
     let (mut topics, mut partitions) = (Vec::new(), 0);
-    // The next heartbeats create what is too much for one request.
+    // Later heartbeats create the topics that exceed the request limit.
     for topic in missing {
         partitions += usize::try_from(topic.partitions).unwrap_or(0);
         if partitions > MAX_PARTITIONS_PER_REQUEST && !topics.is_empty() {

@@ -30,7 +30,7 @@ pub(crate) async fn handle(
 
 fn sync(request: &SyncGroupRequest) -> Sync {
     Sync {
-        // The coordinator gives it.
+        // Assigned by the coordinator.
         request: 0,
         generation: request.generation_id,
         member_id: Str::copy(&request.member_id),

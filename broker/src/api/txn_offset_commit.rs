@@ -1,4 +1,5 @@
-//! TxnOffsetCommit: offsets that count when the producer's transaction is committed. Answered when they are durable.
+//! TxnOffsetCommit: offsets that take effect when the transaction commits. Responds once they are
+//! durable.
 
 use std::sync::Arc;
 
@@ -25,7 +26,8 @@ use crate::transactions::{self, Writer};
 const LOADING_FROM: i16 = 2;
 /// First version whose senders know TRANSACTION_ABORTABLE.
 const ABORTABLE_FROM: i16 = 4;
-/// First version that adds the group's partition to the transaction (KIP-890); its producers get a new epoch with each one.
+/// First version that adds the group's partition to the transaction (KIP-890); its producers get a
+/// new epoch with each one.
 const ADDS_FROM: i16 = 5;
 
 pub(crate) async fn handle(
@@ -42,7 +44,7 @@ pub(crate) async fn handle(
     let error = result.err().map(|error| known_to(version, error));
     let topics = request.topics.into_iter().zip(codes).map(|(topic, codes)| {
         let partitions = topic.partitions.iter().zip(codes).map(|(partition, checked)| {
-            // What exists has the answer of the coordinator.
+            // Valid partitions get the coordinator's result.
             let code = if checked == ErrorCode::NONE { error.unwrap_or(checked) } else { checked };
             TxnOffsetCommitResponsePartition {
                 partition_index: partition.partition_index,
@@ -99,7 +101,7 @@ async fn commit(
     broker.groups.commit_within((producer, adds), &committer, commits, verify).await
 }
 
-/// What can be committed, and a code for each partition of each topic.
+/// Returns the valid offsets and an error code per partition.
 fn check(
     images: &ImageCell,
     configs: &Configs,
@@ -127,10 +129,10 @@ fn as_offset_commit(topic: &TxnOffsetCommitRequestTopic) -> OffsetCommitRequestT
     OffsetCommitRequestTopic { name: topic.name.clone(), topic_id: Uuid::ZERO, partitions }
 }
 
-/// An error in a code that senders of this version know.
+/// Maps an error to a code that this version supports.
 fn known_to(version: i16, error: ErrorCode) -> ErrorCode {
     match error {
-        // Of the question to the transaction's coordinator: it is asked again, and this one is the right coordinator.
+        // Verification failed. The producer should retry on this same group coordinator.
         ErrorCode::NETWORK_EXCEPTION if version >= LOADING_FROM => {
             ErrorCode::COORDINATOR_LOAD_IN_PROGRESS
         }

@@ -1,4 +1,4 @@
-//! UnregisterBroker: a broker is gone for good.
+//! UnregisterBroker: removes a broker permanently.
 
 use protocol::Str;
 use protocol::messages::{UnregisterBrokerRequest, UnregisterBrokerResponse};

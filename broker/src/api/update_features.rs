@@ -16,10 +16,10 @@ use crate::transactions::TransactionCoordinator;
 
 /// First version with a kind of upgrade; before, there is a flag.
 const WITH_UPGRADE_TYPE: i16 = 1;
-/// First version that is answered as a whole.
+/// First version without per-feature results.
 const WITHOUT_RESULTS: i16 = 2;
 
-/// What is asked for, as Kafka numbers it.
+/// Kafka's upgrade type codes.
 const UPGRADE: i8 = 1;
 const SAFE_DOWNGRADE: i8 = 2;
 const UNSAFE_DOWNGRADE: i8 = 3;
@@ -72,7 +72,7 @@ async fn update(
     if let Some(why) = support::missing(cluster, &command.updates).await {
         return Err(not_now(why));
     }
-    // What is safe for one feature is not by what was asked for another.
+    // An unsafe downgrade of one feature must not bypass the checks on another.
     let submitted = if kinds.contains(&UNSAFE_DOWNGRADE) && !kinds.contains(&SAFE_DOWNGRADE) {
         if let Some(why) = open_transactions::refusal(cluster, transactions, &command).await {
             return Err(not_now(why));

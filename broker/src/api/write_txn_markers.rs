@@ -1,4 +1,4 @@
-//! WriteTxnMarkers: a transaction's coordinator ends it in the partitions that are led here.
+//! WriteTxnMarkers: ends a transaction in the partitions that this broker leads.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::context::Broker;
 use crate::partition::Marker;
 use crate::session::RequestContext;
 
-/// Answers when all markers are committed, or cannot be.
+/// Responds once every marker is committed or has failed.
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
     _ctx: &RequestContext,
@@ -56,10 +56,10 @@ async fn write_to(
     if topic != OFFSETS_TOPIC {
         return broker.partitions.write_marker(topic, partition, marker).await.map(drop);
     }
-    // It would be written again and again while the groups are being loaded.
+    // Otherwise retries would write duplicate markers while the groups are loading.
     broker.groups.check_ready(partition)?;
     let here = Arc::clone(broker);
-    // A request ends with its connection: the groups would not learn of a marker that is in the log.
+    // A disconnect cancels the request, but the groups must still learn of an appended marker.
     let written = broker.transactions.finish(async move {
         let offset = here.partitions.write_marker(OFFSETS_TOPIC, partition, marker).await?;
         let Marker { producer_id, is_commit, .. } = marker;

@@ -1,4 +1,4 @@
-//! The log target `audit`: who was denied what, and who was allowed to change what.
+//! The `audit` log target, which records denials and allowed changes.
 
 use std::fmt::Display;
 
@@ -8,9 +8,9 @@ use security::acl::{Operation, ResourceType};
 
 use crate::session::Identity;
 
-/// So many denials are logged in a second. Clients that try again and again must not fill a disk.
+/// Rate limit for logged denials, so that retrying clients cannot fill the disk.
 const DENIALS_PER_SECOND: u32 = 20;
-/// So many characters of a client's text are logged.
+/// Maximum characters of client-supplied text to log.
 const MAX_CHARACTERS: usize = 2_048;
 
 /// Limits how many denials are logged.
@@ -25,7 +25,7 @@ struct Window {
 }
 
 impl Denials {
-    /// Whether a denial is logged; if so, how many were left out since the last one that was.
+    /// If this denial may be logged, returns the number suppressed since the last one.
     pub(crate) fn admit(&self, now_ms: u64) -> Option<u64> {
         let mut window = self.0.lock();
         if now_ms / 1_000 > window.second {
@@ -61,7 +61,7 @@ pub(crate) fn allowed(identity: &Identity, api: ApiKey, resource: impl Display) 
     );
 }
 
-/// In quotes and on one line, so that no name can pass for another field or another entry.
+/// Quotes and escapes `text` to prevent log injection.
 fn escaped(text: impl Display) -> String {
     let shortened: String = text.to_string().chars().take(MAX_CHARACTERS).collect();
     format!("{shortened:?}")
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_stays_within_its_field() {
+    fn escapes_names() {
         assert_eq!(escaped("a\" api=b\n\u{1b}"), r#""a\" api=b\n\u{1b}""#);
         assert_eq!(escaped("a".repeat(5_000)).len(), MAX_CHARACTERS + 2);
     }

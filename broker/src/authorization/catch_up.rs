@@ -1,4 +1,4 @@
-//! A node starts with the metadata of its last snapshot. It decides by ACLs only once it has those of the cluster.
+//! A node starts from its last snapshot, and applies ACLs only after catching up with the cluster.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -12,9 +12,9 @@ use crate::cluster::metadata::METADATA_TOPIC;
 use crate::cluster::{Cluster, Lifecycle, to_controller};
 use crate::session::{CloseReason, Identity};
 
-/// So long a request waits for the ACLs.
+/// Maximum time a request waits for the ACLs.
 const LONGEST_WAIT: Duration = Duration::from_secs(30);
-/// So long the active controller is asked, and its metadata waited for, before it is asked anew.
+/// Timeout of one attempt to catch up with the active controller.
 const ATTEMPT: Duration = Duration::from_secs(5);
 const BACKOFF: Duration = Duration::from_millis(100);
 
@@ -37,18 +37,20 @@ impl CaughtUp {
 }
 
 impl Authorization {
-    /// Whether the image has all that was committed before this node started. Known only where there are ACLs or SASL logins.
+    /// Whether the image has all that was committed before this node started. Known only where
+    /// there are ACLs or SASL logins.
     pub(crate) fn is_caught_up(&self) -> bool {
         self.caught_up.is_set()
     }
 
-    /// Waits for that; false if it has not come in time.
+    /// Waits until caught up. Returns `false` on timeout.
     pub(crate) async fn wait_to_catch_up(&self) -> bool {
         let was_set = self.caught_up.was_set.notified();
         self.caught_up.is_set() || tokio::time::timeout(LONGEST_WAIT, was_set).await.is_ok()
     }
 
-    /// Waits until [`Self::can_decide`]. A client that has waited in vain is not denied: it loses its connection, and tries again.
+    /// Waits until [`Self::can_decide`]. On timeout the client is disconnected rather than denied,
+    /// so it retries.
     pub(crate) async fn wait_to_decide(&self, identity: &Identity) -> Result<(), CloseReason> {
         if self.can_decide(identity) {
             return Ok(());
@@ -65,7 +67,7 @@ impl Authorization {
     }
 }
 
-/// Called when a node has begun to serve. A broker has its own registration by then, and so all that came before it.
+/// Called once a node is serving. By then a broker has applied all metadata up to its registration.
 pub(crate) async fn catch_up(
     authorization: &Authorization,
     cluster: &Cluster,
@@ -82,7 +84,8 @@ pub(crate) async fn catch_up(
     authorization.caught_up.set();
 }
 
-/// Waits for the end of the active controller's log. Its high watermark would not do: a new leader's may be behind.
+/// Waits for the end of the active controller's log. Its high watermark would not do: a new
+/// leader's may be behind.
 async fn reach_active_controller(cluster: &Cluster) -> Option<()> {
     let topic =
         TopicData { topic_name: METADATA_TOPIC.into(), partitions: vec![PartitionData::default()] };

@@ -1,9 +1,10 @@
-//! Whether a request may be handled. The table of APIs names a rule for each, which is applied before the handler.
+//! Request authorization. The API table assigns each API a rule that runs before its handler.
 //!
 //! * [`audit`]: the log of denials and changes.
-//! * [`catch_up`]: when a node that has started knows the ACLs.
+//! * [`catch_up`]: waiting for current ACLs at startup.
 //!
-//! Invariant: until a node knows the ACLs that there were at its start, it allows nothing to anybody but super users.
+//! Invariant: only super users are authorized until the node has the ACLs that existed at its
+//! start.
 
 pub(crate) mod audit;
 mod catch_up;
@@ -29,7 +30,7 @@ pub(crate) struct Authorization {
 }
 
 impl Authorization {
-    /// The configs have been checked: a class that is not known has refused the start.
+    /// Builds the authorizer from validated configs. An unknown class has already failed startup.
     pub(crate) fn of(configs: &Configs, image: Arc<ImageCell>) -> Self {
         let is_on = !configs.static_text("authorizer.class.name").trim().is_empty();
         let authorizer = is_on.then(|| {
@@ -56,7 +57,8 @@ impl Authorization {
         })
     }
 
-    /// Whether a client may do an operation on a resource; true without an authorizer. Nothing is logged.
+    /// Whether a client may do an operation on a resource; true without an authorizer. Nothing is
+    /// logged.
     pub(crate) fn allows(
         &self,
         identity: &Identity,

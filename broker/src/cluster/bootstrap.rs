@@ -1,7 +1,8 @@
-//! Finds the controllers when only some of their addresses are known: `controller.quorum.bootstrap.servers` (KIP-853).
+//! Finds the controllers when only some of their addresses are known:
+//! `controller.quorum.bootstrap.servers` (KIP-853).
 //!
-//! Any node that answers DescribeQuorum knows who votes and where; the addresses that are configured may be those of a
-//! load balancer. Who votes later is in the metadata log.
+//! The configured addresses may be load balancers, since any node can return the voters in
+//! DescribeQuorum. Later voter changes come from the metadata log.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -19,21 +20,20 @@ use crate::peers::{Channel, PeerError, PeerSettings, Peers};
 use crate::roles::RolesError;
 
 const KEY: &str = "controller.quorum.bootstrap.servers";
-/// First version that says where the voters are.
+/// First version with voter endpoints.
 const VERSION: i16 = 2;
-/// Longest wait for one answer.
 const TIMEOUT: Duration = Duration::from_secs(5);
-/// Longest wait for a server before a new cluster begins: there is none yet as a rule.
+/// Timeout of the probe before bootstrapping, when usually no server exists yet.
 const FIRST_LOOK_TIMEOUT: Duration = Duration::from_secs(1);
-/// Pause before all servers are asked again: a cluster that is just being made has no controllers yet.
+/// Delay between rounds. A new cluster may have no controllers yet.
 const PAUSE: Duration = Duration::from_millis(500);
-/// So many rounds without an answer are worth one line in the log: half a minute.
+/// Failed rounds per warning, about half a minute.
 const ROUNDS_A_WARNING: u64 = 60;
 
 /// The configured servers: host and port.
 ///
 /// # Errors
-/// An entry that is not `host:port`.
+/// If an entry is not `host:port`.
 pub(crate) fn servers(configs: &Configs) -> Result<Vec<(String, u16)>, RolesError> {
     let text = configs.static_text(KEY);
     let entries = text.split(',').map(str::trim).filter(|entry| !entry.is_empty());
@@ -45,8 +45,8 @@ pub(crate) fn servers(configs: &Configs) -> Result<Vec<(String, u16)>, RolesErro
     entries.map(|entry| server(entry).ok_or_else(|| RolesError::Server(entry.to_owned()))).collect()
 }
 
-/// Whether the servers name nothing but this node's controller listener, as the properties of a single Kafka node do. There is no cluster
-/// to be found by them.
+/// Returns whether the servers list only this node's controller listener, as in a single-node Kafka
+/// config.
 pub(crate) fn are_only_this_node(servers: &[(String, u16)], listeners: &Listeners) -> bool {
     let own = listeners.of_quorum();
     let is_local =
@@ -59,14 +59,14 @@ pub(crate) fn are_only_this_node(servers: &[(String, u16)], listeners: &Listener
     own.is_controller && servers.iter().all(is_own)
 }
 
-/// Finds the quorum for a node that knows no leader: one that joins with an empty disk, or whose last known voters have all gone.
+/// Finds the quorum for a node that knows no leader: one that joins with an empty disk, or whose
+/// last known voters have all gone.
 pub(crate) struct Search {
-    /// The configured servers.
     pub(crate) servers: Vec<(String, u16)>,
     pub(crate) settings: PeerSettings,
-    /// Is told whom to ask for the leader.
+    /// Receives the discovered contacts.
     pub(crate) quorum: QuorumHandle,
-    /// Is told where they are.
+    /// Receives their addresses.
     pub(crate) peers: Arc<Peers>,
 }
 
@@ -105,8 +105,8 @@ impl Search {
     }
 }
 
-/// Whether one of the servers knows who leads the metadata. Asked once before a node begins a cluster: if there is one already, the
-/// node has lost its disk, whatever it was told.
+/// Returns whether any server knows a leader. Checked before bootstrapping: if a cluster exists,
+/// this node lost its disk and must join.
 pub(crate) async fn has_leader(servers: &[(String, u16)], settings: PeerSettings) -> bool {
     let asked = numbered(servers, settings);
     for (id, (host, port)) in (0..).zip(servers) {
@@ -123,7 +123,7 @@ pub(crate) async fn has_leader(servers: &[(String, u16)], settings: PeerSettings
     false
 }
 
-/// The servers as peers. Node ids are not known yet; any that differ serve to name connections.
+/// Wraps the servers as peers with placeholder node ids.
 fn numbered(servers: &[(String, u16)], settings: PeerSettings) -> Peers {
     let peers = Peers::new(settings);
     peers.set_addresses((0..).zip(servers).map(|(id, (host, port))| (id, host.clone(), *port)));
@@ -145,7 +145,7 @@ fn partition(answer: &DescribeQuorumResponse) -> Option<&Quorum> {
     answer.topics.first().and_then(|topic| topic.partitions.first())
 }
 
-/// Who votes, and where they are.
+/// Fetches the voters and their addresses.
 async fn voters(peers: &Peers, server: i32) -> Result<Vec<(i32, String, u16)>, String> {
     let answer = describe(peers, server, TIMEOUT).await.map_err(|error| error.to_string())?;
     let voters = partition(&answer).map_or(&[][..], |partition| &partition.current_voters);

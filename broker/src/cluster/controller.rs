@@ -1,5 +1,5 @@
-//! Commands to this node's controller. They are decided here only while this node leads the quorum; requests that reach
-//! another node are passed on before they become commands (see [`crate::cluster::forward`]).
+//! Commands to the local controller, which runs only while this node leads the quorum. Other nodes
+//! forward requests instead (see [`crate::cluster::forward`]).
 
 use std::sync::Arc;
 
@@ -8,7 +8,6 @@ use quorum::controller::Command;
 use super::{QuorumHandle, SubmitError};
 use crate::image_cell::ImageCell;
 
-/// Submits commands; clones share it.
 #[derive(Debug, Clone)]
 pub(crate) struct ControllerHandle {
     quorum: QuorumHandle,
@@ -20,8 +19,8 @@ impl ControllerHandle {
         Self { quorum, image }
     }
 
-    /// Carries out a command. When it is answered, its records are committed, and this broker acts by them: whoever asks
-    /// this broker next sees what was done.
+    /// Executes a command and waits until it is committed and applied locally, so later requests to
+    /// this broker see the result.
     ///
     /// # Errors
     /// [`SubmitError`].
@@ -35,7 +34,7 @@ impl ControllerHandle {
         Ok(answer)
     }
 
-    /// The same, answered as soon as it is committed: for other nodes, whose own image counts.
+    /// Executes a command and waits only for the commit. For requests from other nodes.
     ///
     /// # Errors
     /// [`SubmitError`].

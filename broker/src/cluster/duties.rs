@@ -1,5 +1,4 @@
-//! What the active controller's node does by the clock: fences brokers that are silent, brings leaders back to where they
-//! belong.
+//! Periodic tasks of the active controller: fencing silent brokers and restoring preferred leaders.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Cluster;
 
-/// How much later than its session's end a silent broker is fenced at most.
+/// Maximum delay between session expiry and fencing.
 const FENCE_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Runs until `stop`; does nothing while another node leads.

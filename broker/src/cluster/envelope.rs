@@ -34,7 +34,8 @@ pub(super) fn wrap(client: &Identity, request_data: Bytes) -> Result<EnvelopeReq
     })
 }
 
-/// On whose behalf the request in an envelope from `sender` is handled. It is never this node, and never pauses the sender's connection.
+/// Returns the client identity in an envelope from `sender`. It is never treated as this node, and
+/// never throttles the sender's connection.
 pub(crate) fn client_of(
     envelope: &EnvelopeRequest,
     sender: &Identity,
@@ -73,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_client_arrives_as_it_is_and_never_as_this_node() {
+    fn forwards_client_identity_but_never_as_local_node() {
         let node = Identity::this_node("127.0.0.1:0".parse().unwrap());
         for (principal, proof, peer) in [
             (Principal::user("a:b"), Proof::Credentials, "10.0.0.1:0"),

@@ -1,4 +1,5 @@
-//! Raises the cluster's features to what this version supports: what brokers of older versions would not understand is off until then.
+//! Upgrades feature levels to this version's maximum. Until then, features unknown to older brokers
+//! stay off.
 
 use std::time::Duration;
 
@@ -10,11 +11,11 @@ use quorum::features::SUPPORTED;
 
 use super::{Cluster, to_controller};
 
-/// `UpdateFeaturesRequest.UpgradeType`: no level gets lower.
+/// `UpdateFeaturesRequest.UpgradeType` for upgrades only.
 const UPGRADE: i8 = 1;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// What can be raised, with the highest level.
+/// Returns the upgradable features and their maximum levels.
 fn raisable(image: &MetadataImage) -> Vec<(&'static str, i16)> {
     let lower = SUPPORTED.iter().filter(|of| image.feature_level(of.name) < of.max);
     lower.map(|of| (of.name, of.max)).collect()
@@ -23,7 +24,7 @@ fn raisable(image: &MetadataImage) -> Vec<(&'static str, i16)> {
 /// Raises all features, and returns those that were raised.
 ///
 /// # Errors
-/// Why none was: a node that does not support a level, or no active controller.
+/// If a node does not support a level, or there is no active controller.
 pub(crate) async fn raise(cluster: &Cluster) -> Result<Vec<(&'static str, i16)>, String> {
     let raised = raisable(&cluster.image());
     if raised.is_empty() {

@@ -1,5 +1,5 @@
-//! Clients' administrative requests reach the active controller through whichever broker they were sent to (KIP-590):
-//! the frame travels in an Envelope as it came, and the answer back as it was made.
+//! Forwards admin requests to the active controller (KIP-590). Request and response travel
+//! unchanged in an Envelope.
 
 use std::time::Duration;
 
@@ -13,12 +13,11 @@ use crate::peers::Channel;
 use crate::session::{CloseReason, RequestContext};
 
 const VERSION: i16 = 0;
-/// How long a request waits for an active controller; then it is answered here, which says that there is none.
+/// Time to wait for an active controller before failing the request locally.
 const TIMEOUT: Duration = Duration::from_secs(20);
-/// Pause before another attempt.
 const BACKOFF: Duration = Duration::from_millis(50);
 
-/// Has the active controller answer a frame (without its length).
+/// Forwards a frame, without its length prefix, to the active controller.
 pub(crate) async fn forward(
     cluster: &Cluster,
     ctx: &RequestContext,
@@ -34,7 +33,7 @@ pub(crate) async fn forward(
         if let Some(node) = leader {
             match ask(cluster, ctx, node, frame.clone(), deadline).await {
                 Asked::Answered(segments) => return Ok(segments),
-                // It would be refused again and again. Here it is refused for its own reason.
+                // Retrying cannot help. Handle it locally to produce the specific error.
                 Asked::Refused => {
                     return cluster.answer_frame_here(&ctx.identity, frame).await;
                 }
@@ -45,10 +44,10 @@ pub(crate) async fn forward(
     }
 }
 
-/// What became of one attempt.
+/// The outcome of one attempt.
 enum Asked {
     Answered(Vec<Segment>),
-    /// The controller cannot read it, or cannot say what it has to say.
+    /// The controller cannot decode the request or encode the response.
     Refused,
     /// Another node may be the active controller by now.
     Elsewhere,
@@ -85,7 +84,7 @@ async fn ask(
     }
 }
 
-/// A response with its length in front.
+/// Adds the length prefix to a response.
 fn framed(data: Bytes) -> Option<Segment> {
     let mut framed = BytesMut::with_capacity(frame::LENGTH_BYTES + data.len());
     framed.put_i32(i32::try_from(data.len()).ok()?);

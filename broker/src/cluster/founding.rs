@@ -1,4 +1,4 @@
-//! Whether a node that has no metadata begins a cluster: [`Beginning`].
+//! Decides whether a node without metadata bootstraps a cluster: [`Beginning`].
 
 use quorum::identity::METADATA_DIR;
 use quorum::node::{Founding, QuorumNode};
@@ -12,30 +12,30 @@ use crate::voters::StaticVoters;
 
 const FOUND: &str = "controller.quorum.found.enable";
 
-/// What a node does when it has no metadata. One that has some goes on with that.
+/// The startup mode of a node without metadata. Existing metadata is always reused.
 ///
 /// | `found.enable` | `voters` | `bootstrap.servers` | |
 /// |---|---|---|---|
 /// | `false` | any | any | joins |
 /// | `true` | none | some | joins |
-/// | `true` | any | one of them knows who leads | joins: there is a cluster, and this node has lost its disk |
-/// | `true` | none, or this node | none knows a leader | founds alone |
-/// | `true` | others, too | none knows a leader | founds with the other voters |
+/// | `true` | any | one knows a leader | joins, having lost its disk |
+/// | `true` | none, or this node | none knows a leader | bootstraps alone |
+/// | `true` | others, too | none knows a leader | bootstraps with the other voters |
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Beginning {
-    /// Begins a cluster together with the other configured voters.
+    /// Bootstraps a cluster with the other configured voters.
     Founds,
-    /// Begins a cluster, and needs nobody for it.
+    /// Bootstraps a cluster as the sole voter.
     FoundsAlone,
-    /// Takes the metadata from a cluster that is there.
+    /// Joins an existing cluster.
     Joins,
 }
 
 impl Beginning {
-    /// Asks the servers for a leader when it matters, which may take seconds.
+    /// Selects the mode, probing the servers for a leader if needed. May take seconds.
     ///
     /// # Errors
-    /// The disk refuses.
+    /// If a disk operation fails.
     pub(crate) async fn of(
         config: &BrokerConfig,
         configs: &Configs,
@@ -45,7 +45,7 @@ impl Beginning {
     ) -> Result<Self, DiskError> {
         let may_found = configs.static_bool(FOUND);
         let configured = Self::configured(may_found, config.node_id, voters, !servers.is_empty());
-        // A folder that was opened before says itself whether it may begin a cluster.
+        // A previously opened directory has already recorded whether it may bootstrap.
         let asks = configured != Self::Joins
             && !QuorumNode::was_opened(&OsDisk, &config.data_dir.join(METADATA_DIR))?;
         let is_there = asks && bootstrap::has_leader(servers, settings).await;
@@ -62,7 +62,6 @@ impl Beginning {
         }
     }
 
-    /// For the quorum's node.
     pub(crate) fn founding(self) -> Founding {
         match self {
             Self::Founds | Self::FoundsAlone => Founding::Allowed,
@@ -76,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_founds_unless_it_is_told_to_join() {
+    fn bootstraps_unless_configured_to_join() {
         use Beginning::{Founds, FoundsAlone, Joins};
         let voters = |ids: &[i32]| {
             StaticVoters::new(ids.iter().map(|id| (*id, "a".to_owned(), 1)).collect())

@@ -1,4 +1,4 @@
-//! Leaders' proposals of in-sync replicas on their way to the active controller (AlterPartition).
+//! Sends ISR proposals to the active controller (AlterPartition).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +14,6 @@ use crate::replication::{IsrChanges, alter_partition};
 /// How long one batch may take, a change of controller included.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Asks the active controller.
 #[derive(Debug)]
 pub(crate) struct IsrToController(pub(crate) Arc<Cluster>);
 

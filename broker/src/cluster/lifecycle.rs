@@ -1,5 +1,4 @@
-//! A broker's life in its cluster: it registers, catches up, is unfenced, keeps saying that it is there, and gives its
-//! leaderships away before it stops.
+//! The broker lifecycle: registration, catch-up, unfencing, heartbeats and controlled shutdown.
 //!
 //! ```text
 //! start ──► registering ──► catching up ──► active ──► stopping ──► may stop
@@ -7,7 +6,7 @@
 //!                └──── the controller does not know this registration any more
 //! ```
 //!
-//! The wait of a broker that has just registered for the metadata that says so, while its logs are opened.
+//! Waits for a broker to apply its registration and load its logs.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -33,26 +32,24 @@ use crate::partition::Partitions;
 
 /// How long one registration or heartbeat may take, a change of controller included.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// Pause before a registration that was refused is tried again: a twin's session may end.
+/// Delay before retrying a rejected registration. A duplicate's session may expire.
 const REGISTER_BACKOFF: Duration = Duration::from_millis(500);
-/// Pause between heartbeats of a broker that waits for something.
+/// Heartbeat interval while waiting for a state change.
 const EAGER_INTERVAL: Duration = Duration::from_millis(20);
-/// A stop waits so long for a controller to answer at all: without a quorum nobody can take the leaderships.
+/// Shutdown timeout if no controller responds. Leadership cannot move without a quorum.
 const UNANSWERED_STOP: Duration = Duration::from_secs(5);
-/// A stop waits so long for leaderships to move.
+/// Shutdown timeout for moving leaderships.
 const STOP_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// What this broker says of itself.
 #[derive(Debug)]
 pub(crate) struct Registration {
     pub(crate) directory_id: Uuid,
     pub(crate) cluster_id: Str,
     pub(crate) rack: Option<Str>,
-    /// What the data folder remembers, -1 for nothing.
+    /// The epoch stored in the data directory, or -1.
     pub(crate) previous_broker_epoch: i64,
 }
 
-/// Where this broker is in its life.
 #[derive(Debug)]
 pub(crate) struct Lifecycle {
     registration: Registration,
@@ -61,7 +58,7 @@ pub(crate) struct Lifecycle {
     pub(super) cluster: Arc<Cluster>,
     listeners: Arc<Listeners>,
     partitions: Arc<Partitions>,
-    /// Unfenced at least once in this life: clients are served.
+    /// Set once the broker is first unfenced and serves clients.
     serving: AtomicBool,
     state: watch::Sender<State>,
 }
@@ -73,7 +70,7 @@ enum State {
     MayStop,
 }
 
-/// Offset in the heartbeats of a broker that does not act by any metadata yet: the controller leaves it fenced.
+/// Heartbeat offset for "no metadata applied", which keeps the broker fenced.
 const NOTHING_APPLIED: i64 = -1;
 
 impl Lifecycle {
@@ -98,7 +95,7 @@ impl Lifecycle {
         }
     }
 
-    /// Of a node that is a controller alone: nobody registers it, it leads no partitions, and it answers from the start.
+    /// Starts serving immediately on a dedicated controller, which never registers.
     pub(crate) fn begin_as_controller(&self) {
         self.serving.store(true, Ordering::Release);
         self.state.send_replace(State::MayStop);
@@ -112,11 +109,11 @@ impl Lifecycle {
     /// Waits until clients are served.
     pub(crate) async fn serving(&self) {
         let mut state = self.state.subscribe();
-        // The sender is this value itself.
+        // Cannot fail, because `self` owns the sender.
         state.wait_for(|state| *state != State::Starting).await.ok();
     }
 
-    /// Runs until `stop`, then gives leaderships away; ends without that on `shutdown`.
+    /// Runs until `stop`, then performs a controlled shutdown. `shutdown` skips that.
     pub(crate) async fn run(self: Arc<Self>, stop: CancellationToken, shutdown: CancellationToken) {
         let life = self.live(&stop);
         if shutdown.run_until_cancelled(life).await.is_some() {
@@ -146,13 +143,13 @@ impl Lifecycle {
         self.leave().await;
     }
 
-    /// Waits until this broker's leaderships are given away, or cannot be.
+    /// Waits until the controlled shutdown completes or fails.
     pub(crate) async fn left(&self) {
         let mut state = self.state.subscribe();
         state.wait_for(|state| *state == State::MayStop).await.ok();
     }
 
-    /// Registers, however long that takes.
+    /// Registers, retrying indefinitely.
     async fn register(&self, incarnation_id: Uuid) {
         loop {
             let request = self.request(incarnation_id);
@@ -175,8 +172,8 @@ impl Lifecycle {
         }
     }
 
-    /// A controller of the first release keeps only the first endpoint. The same registration is sent again until a newer one has added
-    /// the others. Never returns.
+    /// A controller of the first release keeps only the first endpoint. The same registration is
+    /// sent again until a newer one has added the others. Never returns.
     async fn add_endpoints(&self, incarnation_id: Uuid) {
         while self.listeners.iter().count() > 1 {
             let image = self.cluster.image();
@@ -218,7 +215,7 @@ impl Lifecycle {
             features: features.collect(),
             rack: self.registration.rack.clone(),
             log_dirs: vec![self.registration.directory_id],
-            // Within one life nothing is lost.
+            // No data is lost within one incarnation.
             previous_broker_epoch: if known >= 0 {
                 known
             } else {
@@ -228,7 +225,7 @@ impl Lifecycle {
         }
     }
 
-    /// Sends heartbeats until the registration is not known any more.
+    /// Sends heartbeats until the registration becomes invalid.
     async fn beat(&self) {
         let mut writes = self.partitions.directories().changes();
         loop {
@@ -254,14 +251,15 @@ impl Lifecycle {
             }
             tokio::select! {
                 () = tokio::time::sleep_until(sent + interval) => {}
-                // A disk that takes no writes holds up whoever waits for this replica: the controller hears of it at once.
+                // Report an unwritable disk immediately, since it blocks requests that wait for
+                // this replica.
                 Ok(()) = writes.changed() => {}
             }
         }
     }
 
-    /// Clients are let in once this broker's own image says that it is unfenced, so that they find the leaders that it
-    /// was just given.
+    /// Starts serving once the local image shows the broker unfenced, so clients see its new
+    /// leaderships.
     async fn begin_to_serve(&self) {
         let id = self.cluster.node_id;
         let unfenced =
@@ -281,7 +279,7 @@ impl Lifecycle {
         self.send_heartbeat(applied, want_shut_down).await
     }
 
-    /// `applied`: offset of the metadata that this broker acts by.
+    /// Sends a heartbeat. `applied` is the applied metadata offset.
     pub(super) async fn send_heartbeat(
         &self,
         applied: i64,
@@ -302,7 +300,7 @@ impl Lifecycle {
             .await
     }
 
-    /// Has the controller move what this broker leads.
+    /// Asks the controller to move this broker's leaderships.
     async fn leave(&self) {
         if self.cluster.broker_epoch.load() < 0 {
             return;
@@ -312,7 +310,7 @@ impl Lifecycle {
         while begun.elapsed() < STOP_TIMEOUT && answered.elapsed() < UNANSWERED_STOP {
             match self.heartbeat(true).await {
                 Ok(answer) if answer.error_code != ErrorCode::NONE.0 => {
-                    // Somebody else is this broker by now, or it was unregistered: nothing is left to give away.
+                    // The broker was replaced or unregistered, so it has no leaderships left.
                     if is_unknown(answer.error_code) {
                         return;
                     }
@@ -326,8 +324,8 @@ impl Lifecycle {
         tracing::warn!("stopping although leaderships have not been moved");
     }
 
-    /// Waits until this broker acts by metadata that holds its registration. Its logs are opened first, which may take longer than a
-    /// session: heartbeats keep the session alive meanwhile, so that the broker goes on leading what nobody else has all records of.
+    /// Waits until this broker has applied its registration. Loading logs may outlast a session, so
+    /// heartbeats continue and the broker keeps the partitions that only it can lead.
     pub(super) async fn catch_up(&self) {
         let (id, epoch) = (self.cluster.node_id, self.cluster.broker_epoch.load());
         tokio::select! {
@@ -336,12 +334,12 @@ impl Lifecycle {
         }
     }
 
-    /// Sends heartbeats that leave this broker fenced. They do not ask for that by `WantFence`, as Kafka's do: one that the controller
-    /// handles late would fence a broker that is up by then, and move every partition that it leads.
+    /// Sends heartbeats that keep the broker fenced. Unlike Kafka, avoids `WantFence`, since a
+    /// delayed one would fence an active broker and move all its leaderships.
     async fn beat_fenced(&self) {
         loop {
             tokio::time::sleep(self.heartbeat_interval).await;
-            // Where the registration is not known any more, the first heartbeat after the wait finds out.
+            // The first regular heartbeat detects a lost registration.
             if let Err(error) = self.send_heartbeat(NOTHING_APPLIED, false).await {
                 tracing::warn!("heartbeat failed while logs are opened: {error}");
             }
@@ -354,13 +352,12 @@ fn is_unknown(error_code: i16) -> bool {
     code == ErrorCode::STALE_BROKER_EPOCH || code == ErrorCode::BROKER_ID_NOT_REGISTERED
 }
 
-/// Waits until this broker acts by an image that holds its registration, or until an image shows that the registration was taken back
-/// meanwhile: not every image comes here, so there need not be one that holds it. Its first heartbeat is refused then, and it registers
-/// again.
+/// Waits for an image that has the registration or shows it removed, since images can be skipped.
+/// If removed, the first heartbeat is rejected and the broker re-registers.
 async fn wait_for_registration(images: &ImageCell, broker_id: i32, epoch: i64) {
     let registered =
         |image: &MetadataImage| image.broker(broker_id).is_some_and(|broker| broker.epoch >= epoch);
-    // The epoch is the offset behind the registration, or an earlier one.
+    // The epoch is at most the offset after the registration record.
     let unregistered = |image: &MetadataImage| {
         let is_behind = i64::try_from(image.offset()).is_ok_and(|offset| offset >= epoch);
         is_behind && image.broker(broker_id).is_none()
@@ -394,7 +391,7 @@ mod tests {
     }
 
     #[test]
-    fn a_registration_that_is_taken_back_is_not_waited_for() {
+    fn does_not_wait_for_removed_registration() {
         let images = ImageCell::default();
         let is_over = || wait_for_registration(&images, 1, 2).now_or_never().is_some();
         let before = MetadataImage::default().with(&[registration(0, 1)]).unwrap();

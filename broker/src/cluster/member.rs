@@ -17,7 +17,8 @@ use crate::peers::Peers;
 use crate::roles::Roles;
 use crate::session::{CloseReason, Identity};
 
-/// Serves requests that a node addresses to itself, so that services need not depend on the dispatcher.
+/// Serves requests that a node addresses to itself, so that services need not depend on the
+/// dispatcher.
 pub(crate) trait Loopback: Send + Sync {
     /// Handles one request frame without forwarding it.
     fn answer(
@@ -36,13 +37,13 @@ pub(crate) struct Cluster {
     pub(crate) image: Arc<ImageCell>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) id: Str,
-    /// What this node is to the cluster.
     pub(crate) roles: Roles,
     pub(crate) quorum: QuorumHandle,
     pub(crate) controller: ControllerHandle,
     /// The other brokers, at their inter-broker listeners.
     pub(crate) peers: Arc<Peers>,
-    /// The members of the quorum, at their controller listeners; the same as `peers` where there are none.
+    /// The members of the quorum, at their controller listeners; the same as `peers` where there
+    /// are none.
     pub(crate) controllers: Arc<Peers>,
     /// The epoch of this process's registration.
     pub(crate) broker_epoch: Arc<BrokerEpoch>,
@@ -56,8 +57,8 @@ impl Cluster {
         self.image.load()
     }
 
-    /// The broker that clients send to what the controller decides; -1 while there is no controller. Where that is none of the
-    /// brokers, any of them passes it on.
+    /// Returns the controller id to report to clients, or -1 if there is none. If the controller is
+    /// not a broker, returns a broker that forwards to it.
     pub(crate) fn controller_for_clients(&self) -> i32 {
         match self.quorum.leader().node_id {
             None => -1,
@@ -66,7 +67,7 @@ impl Cluster {
         }
     }
 
-    /// Answers a request of this broker to itself.
+    /// Handles this broker's request to itself.
     pub(crate) async fn answer_here<R: Request>(
         &self,
         version: i16,

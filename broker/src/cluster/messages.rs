@@ -12,7 +12,7 @@ use crate::peers::{Channel, Peers};
 
 /// The only version of the message.
 const VERSION: i16 = 0;
-/// How long a fetch may wait, its stay at the leader included.
+/// Fetch timeout, including the time parked at the leader.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long any other message may wait.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -28,21 +28,21 @@ pub(crate) struct Messenger {
 }
 
 impl Messenger {
-    /// Sends a message; `then` gets the answer, or why there is none.
+    /// Sends a message and passes the response or error to `then`.
     pub(crate) fn send(
         &self,
         to: i32,
         request: Request,
         then: impl FnOnce(Result<Response, NoAnswer>) + Send + 'static,
     ) {
-        // Votes must not wait behind a fetch that stays at the leader.
+        // Votes must not queue behind a parked fetch.
         let (channel, timeout) =
             if matches!(request.call, Call::Fetch { .. } | Call::FetchSnapshot { .. }) {
                 (Channel::Quorum, FETCH_TIMEOUT)
             } else {
                 (Channel::Votes, TIMEOUT)
             };
-        // Also in a fetch: a node that shall vote is asked by the leader whether it would, wherever it is.
+        // Fetches carry the address too, so that the leader can probe prospective voters.
         let (host, port) = self.advertised.clone();
         let message = QuorumMessageRequest {
             cluster_id: self.cluster_id.clone(),

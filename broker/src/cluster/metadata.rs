@@ -1,8 +1,8 @@
-//! From a committed image to what this broker does: partitions first, then the handlers see it.
+//! Applies committed images, first to partitions and then to request handlers.
 //!
-//! Opening logs takes long, and the quorum must not wait for it: images are applied by a thread of their own, always the
-//! newest one. Logs are opened only once the image holds this life's registration: what an image from before says of
-//! this broker's partitions may be about a disk that is not there any more.
+//! Opening logs is slow and must not block the quorum, so a dedicated thread applies the latest
+//! image. Logs are opened only once the image has this incarnation's registration, since older
+//! images may describe a replaced disk.
 
 use std::sync::Arc;
 use std::thread::JoinHandle;
@@ -18,7 +18,7 @@ use crate::listener::Listeners;
 use crate::partition::Partitions;
 use crate::peers::Peers;
 
-/// The newest committed image, for whoever has time to apply it.
+/// The latest committed image, waiting to be applied.
 #[derive(Debug, Default)]
 pub(crate) struct NewestImage {
     state: Mutex<State>,
@@ -28,13 +28,12 @@ pub(crate) struct NewestImage {
 #[derive(Debug, Default)]
 struct State {
     image: Option<Arc<MetadataImage>>,
-    /// Epoch of this life's registration, once known.
+    /// This incarnation's broker epoch, once known.
     broker_epoch: Option<i64>,
     stopped: bool,
 }
 
 impl NewestImage {
-    /// Replaces the image.
     pub(crate) fn set(&self, image: Arc<MetadataImage>) {
         self.state.lock().image = Some(image);
         self.changed.notify_all();
@@ -46,7 +45,7 @@ impl NewestImage {
         self.changed.notify_all();
     }
 
-    /// No image is given out any more.
+    /// Stops handing out images.
     pub(crate) fn stop(&self) {
         self.state.lock().stopped = true;
         self.changed.notify_all();
@@ -95,7 +94,7 @@ impl MetadataApplier {
     /// Starts the thread; it ends after [`NewestImage::stop`].
     ///
     /// # Errors
-    /// The system refuses a thread.
+    /// If the thread cannot be spawned.
     pub(crate) fn start(self) -> std::io::Result<JoinHandle<()>> {
         std::thread::Builder::new().name("metadata".to_owned()).spawn(move || self.run())
     }

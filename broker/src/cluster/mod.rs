@@ -1,20 +1,20 @@
-//! This broker as one of a cluster.
+//! Cluster membership and communication with the controller.
 //!
-//! | module | what |
+//! | module | purpose |
 //! |---|---|
 //! | [`member`] | [`Cluster`]: this node's identity, metadata and links to the other nodes |
 //! | [`controller`] | commands to this node's controller |
-//! | [`quorum_thread`] | runs `quorum`'s node on a thread of its own; [`QuorumHandle`] is how others talk to it |
+//! | [`quorum_thread`] | runs the quorum node on a dedicated thread, behind a [`QuorumHandle`] |
 //! | [`messages`] | the quorum's messages to and from other nodes |
-//! | [`metadata`] | brings each committed image to this broker's partitions, then to its handlers |
-//! | [`to_controller`] | requests of this broker to the active controller, wherever that is |
-//! | [`forward`] | clients' administrative requests, passed on to the active controller |
+//! | [`metadata`] | applies committed images to partitions, then to handlers |
+//! | [`to_controller`] | this broker's requests to the active controller |
+//! | [`forward`] | forwards admin requests to the active controller |
 //! | [`features`] | raises the cluster's features after an upgrade |
 //! | [`lifecycle`] | registers, sends heartbeats, gives leaderships away before a stop; a registered broker's wait for the metadata that says so |
-//! | [`duties`] | what the active controller's node does by the clock |
-//! | [`isr`] | leaders' proposals of in-sync replicas on their way to the controller |
-//! | [`founding`] | whether a node without metadata begins a cluster or joins one |
-//! | [`bootstrap`] | finds the controllers by some addresses |
+//! | [`duties`] | the active controller's periodic tasks |
+//! | [`isr`] | sends ISR proposals to the controller |
+//! | [`founding`] | whether to bootstrap or join a cluster |
+//! | [`bootstrap`] | controller discovery |
 //! | [`watchdog`] | notices dead brokers before their sessions end |
 
 pub(crate) mod bootstrap;

@@ -1,7 +1,7 @@
-//! Runs [`QuorumNode`] on a thread of its own: feeds it what comes, does what it says, in its order.
+//! Runs [`QuorumNode`] on a dedicated thread and executes its outputs in order.
 //!
-//! The node decides and writes to the disk; here are the clock, the channel to others and the waiting. Inputs that have
-//! come together share one sync of the disk.
+//! This module supplies the clock and the channels. Inputs that arrive together share one disk
+//! sync.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -25,14 +25,14 @@ use super::metadata::NewestImage;
 use crate::clock::Clock;
 use crate::entropy::SystemEntropy;
 
-/// Inputs that are handed to the node at once: bounds the frame's size and how long the others wait.
+/// Maximum inputs per batch, to bound write size and latency.
 const MAX_BATCH: usize = 1_000;
-/// Longest sleep, so that a jump of the deadline cannot make the thread deaf.
+/// Maximum sleep, so that a deadline jump cannot stall the thread.
 const MAX_SLEEP: Duration = Duration::from_secs(1);
-/// Requests of other nodes that wait for their answer; more are pruned of those that nobody waits for any more.
+/// Number of pending peer requests above which abandoned ones are pruned.
 const PRUNE_ABOVE: usize = 1_000;
 
-/// Why a command was not carried out, although it may have been a good one.
+/// A failure to execute a command, regardless of its validity.
 #[derive(Debug, Clone, Error)]
 pub(crate) enum SubmitError {
     /// This node is not the active controller, or has ceased to be while the command waited.
@@ -43,7 +43,6 @@ pub(crate) enum SubmitError {
     Stopping,
 }
 
-/// Who leads the quorum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct QuorumLeader {
     pub(crate) node_id: Option<i32>,
@@ -58,7 +57,6 @@ enum Event {
     Stop,
 }
 
-/// How the rest of the broker talks to the node; clones share it.
 #[derive(Clone)]
 pub(crate) struct QuorumHandle {
     node_id: i32,
@@ -76,8 +74,8 @@ impl std::fmt::Debug for QuorumHandle {
 }
 
 impl QuorumHandle {
-    /// Has a command decided, if this node is the active controller. Answered once the records are committed. The
-    /// second value is how much metadata the answer rests on: an image at least that new shows what was done.
+    /// Submits a command to the local active controller and waits for the commit. Also returns the
+    /// metadata offset at which the result is visible.
     ///
     /// # Errors
     /// [`SubmitError`].
@@ -87,7 +85,7 @@ impl QuorumHandle {
         C::Answer: Send + 'static,
     {
         let (done, answered) = oneshot::channel();
-        // Nobody listens any more when the request was given up: that is no failure.
+        // The receiver is gone if the request was cancelled.
         let proposal = Proposal::new(command, move |answer| drop(done.send(answer)));
         self.send(Event::Input(Input::Propose(proposal)))?;
         let answer = answered.await.map_err(|_| SubmitError::Stopping)??;
@@ -108,7 +106,7 @@ impl QuorumHandle {
         changed.await.map_err(|_| None)?.map_err(Some)
     }
 
-    /// Hands another node's message in; `None` when it will not be answered.
+    /// Delivers a peer's message. Returns `None` if there will be no response.
     pub(crate) async fn message(&self, from: i32, request: Request) -> Option<Response> {
         let (reply, answered) = oneshot::channel();
         self.send(Event::Message { from, request, reply }).ok()?;
@@ -117,46 +115,43 @@ impl QuorumHandle {
 
     /// More nodes to ask for the leader while none is known.
     pub(crate) fn add_contacts(&self, ids: Vec<i32>) {
-        // A node that has stopped asks nobody.
+        // Ignored if the node has stopped.
         self.send(Event::Contacts(ids)).ok();
     }
 
-    /// What DescribeQuorum tells.
+    /// Returns the status for DescribeQuorum.
     pub(crate) async fn status(&self) -> Option<QuorumStatus> {
         let (reply, answered) = oneshot::channel();
         self.send(Event::Status(reply)).ok()?;
         answered.await.ok()
     }
 
-    /// Who leads, as far as is known here.
+    /// Returns the last known leader.
     pub(crate) fn leader(&self) -> QuorumLeader {
         *self.leader.borrow()
     }
 
-    /// Tells whenever another leads.
     pub(crate) fn leader_changes(&self) -> watch::Receiver<QuorumLeader> {
         self.leader.clone()
     }
 
-    /// Waits until a leader is known here.
     pub(crate) async fn wait_for_leader(&self) {
         let mut leader = self.leader.clone();
-        // Without its sender there will be none.
+        // If the sender is dropped, there will never be a leader.
         leader.wait_for(|leader| leader.node_id.is_some()).await.ok();
     }
 
-    /// Whether this node leads.
     pub(crate) fn leads(&self) -> bool {
         self.leader().node_id == Some(self.node_id)
     }
 
-    /// If this node leads, hands over to the voter that is furthest.
+    /// Transfers leadership to the most up-to-date voter, if this node leads.
     pub(crate) fn resign(&self) {
         // A node that has stopped does not lead.
         self.send(Event::Input(Input::Resign)).ok();
     }
 
-    /// Ends the thread and waits for that; the log is closed then. Blocks.
+    /// Stops the thread and blocks until it has closed the log.
     pub(crate) fn stop(&self) {
         self.send(Event::Stop).ok();
         let thread = self.thread.lock().take();
@@ -170,13 +165,13 @@ impl QuorumHandle {
     }
 }
 
-/// What the thread works with.
+/// The quorum thread's dependencies.
 pub(crate) struct QuorumThread {
     pub(crate) node: QuorumNode,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) messenger: Messenger,
     pub(crate) newest: Arc<NewestImage>,
-    /// Told when the node cannot go on.
+    /// Receives the node's fatal error.
     pub(crate) failed: Arc<watch::Sender<Option<String>>>,
 }
 
@@ -184,7 +179,7 @@ impl QuorumThread {
     /// Starts the thread.
     ///
     /// # Errors
-    /// The system refuses one.
+    /// If the thread cannot be spawned.
     pub(crate) fn start(self, node_id: i32) -> std::io::Result<QuorumHandle> {
         let (events, received) = mpsc::channel();
         let (leader, leader_changes) = watch::channel(QuorumLeader::default());
@@ -210,7 +205,7 @@ struct Running {
     events: mpsc::Sender<Event>,
     leader: watch::Sender<QuorumLeader>,
     committed: Arc<AtomicU64>,
-    /// Other nodes' requests, by the id that they were handed in with.
+    /// Pending peer requests by id.
     waiting: HashMap<u64, oneshot::Sender<Response>>,
     next_id: u64,
 }
@@ -281,13 +276,13 @@ impl Running {
                         Ok(response) => Input::Response { from: to, id, response },
                         Err(why) => Input::RequestFailed { to, id, why },
                     };
-                    // The thread has ended: nobody needs the answer.
+                    // Ignored if the thread has exited.
                     events.send(Event::Input(input)).ok();
                 });
             }
             Output::Response { id, response, .. } => {
                 if let Some(reply) = self.waiting.remove(&id) {
-                    // Whoever asked may have gone.
+                    // The requester may have disconnected.
                     reply.send(response).ok();
                 }
             }

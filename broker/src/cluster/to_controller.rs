@@ -1,4 +1,4 @@
-//! What this broker itself asks of the active controller.
+//! This broker's requests to the active controller.
 
 use std::time::Duration;
 
@@ -17,9 +17,8 @@ use super::Cluster;
 use crate::peers::Channel;
 use crate::replication::alter_partition;
 
-/// Pause before a controller that refused or could not be reached is asked again.
 const BACKOFF: Duration = Duration::from_millis(50);
-/// Longest wait for one answer; the controller may be one that hangs.
+/// Timeout per attempt, in case the controller hangs.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// No active controller answered in time.
@@ -29,13 +28,12 @@ pub(crate) struct NoController(String);
 
 /// A request that the active controller answers.
 pub(crate) trait ControllerRequest: Request {
-    /// The version that our brokers speak among themselves.
+    /// The version used between brokers.
     const VERSION: i16;
 
-    /// The connection that it takes.
     const CHANNEL: Channel;
 
-    /// The error that says whether the controller was active.
+    /// Returns the error code that shows whether the controller was active.
     fn error_code(response: &Self::Response) -> i16;
 }
 
@@ -63,8 +61,7 @@ controller_request!(CreateTopicsRequest -> CreateTopicsResponse, version 7, Forw
     r.topics.first().map_or(0, |topic| topic.error_code)
 });
 
-/// Asks the active controller, again until `timeout` when there is none, or it changes meanwhile. A request may be
-/// executed twice.
+/// Sends a request to the active controller, retrying until `timeout`. It may be executed twice.
 ///
 /// # Errors
 /// [`NoController`].

@@ -1,9 +1,10 @@
 //! Notices dead brokers before their sessions end.
 //!
-//! The active controller keeps an idle connection to every unfenced broker. When a process dies its machine closes the
-//! connection, and refuses the next one: then nobody listens there, and the broker is fenced at once instead of after
-//! `broker.session.timeout.ms`. Anything else (no answer, a connection that works again, an address that this node has
-//! never reached) says nothing, and the session decides. Fencing a broker that lives after all costs it its leaderships for a heartbeat, no record.
+//! The active controller keeps an idle connection to every unfenced broker. If it closes and
+//! reconnecting gives "connection refused", the broker is fenced without waiting for
+//! `broker.session.timeout.ms`. A timeout, a successful reconnect or an address that was never
+//! reached is inconclusive. A false positive costs the broker its leaderships for one heartbeat,
+//! but loses no records.
 
 use std::collections::HashMap;
 use std::io::ErrorKind;
@@ -21,10 +22,10 @@ use super::Cluster;
 
 /// How often the set of watched brokers is compared with the metadata.
 const INTERVAL: Duration = Duration::from_millis(250);
-/// Longest wait for a connection; what takes longer says nothing.
+/// Connect timeout. A timeout is inconclusive.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-/// A process that restarts may be refused for a moment although it is alive: two refusals in a row, so far apart, count. Brokers that die
-/// together are all suspected by then, asked again together and fenced together: else one would be elected in place of another.
+/// Delay before confirming a possibly transient "connection refused". It also lets brokers that die
+/// together be fenced together, so that none is elected to replace another.
 const REFUSED_AGAIN: Duration = Duration::from_millis(50);
 
 /// A registration that is watched.
@@ -35,11 +36,11 @@ struct Ended {
     of: Watched,
     host: String,
     port: u16,
-    /// Whether it has refused the next connection.
+    /// Whether the reconnect failed with "connection refused".
     is_suspect: bool,
 }
 
-/// Runs until `stop`; watches nobody while another node leads.
+/// Runs until `stop`. Idle while another node leads.
 pub(crate) async fn run(cluster: Arc<Cluster>, stop: CancellationToken) {
     stop.run_until_cancelled(forever(&cluster)).await;
 }
@@ -83,17 +84,18 @@ async fn forever(cluster: &Cluster) {
     }
 }
 
-/// Returns when the connection has ended: true if the next one is refused. `reached`: somebody listened there before.
+/// Waits for a disconnect and returns whether the reconnect is rejected. `reached` is whether the
+/// address was ever reachable.
 async fn refuses_next(host: &str, port: u16, reached: bool) -> bool {
     match timeout(CONNECT_TIMEOUT, TcpStream::connect((host, port))).await {
         Ok(Ok(mut stream)) => {
-            // A broker says nothing by itself: what comes is the end.
+            // A broker sends nothing unprompted, so the read returns only on close.
             let mut byte = [0_u8; 1];
             if stream.read(&mut byte).await.is_ok_and(|bytes| bytes > 0) {
                 return false;
             }
         }
-        // It died before this controller became the active one, perhaps as the one before.
+        // It died before this controller became active, and may have been the previous controller.
         Ok(Err(error)) if reached && error.kind() == ErrorKind::ConnectionRefused => {}
         _ => {
             sleep(CONNECT_TIMEOUT).await;
@@ -103,7 +105,8 @@ async fn refuses_next(host: &str, port: u16, reached: bool) -> bool {
     refuses(host, port).await
 }
 
-/// A broker whose connection has ended, with those that end while it is suspected. Nobody when the watch was cancelled.
+/// Collects the brokers that disconnect while `first` is suspected. Empty if the watch was
+/// cancelled.
 async fn with_others(first: Result<Ended, JoinError>, watches: &mut JoinSet<Ended>) -> Vec<Ended> {
     let mut ended: Vec<Ended> = first.into_iter().collect();
     if ended.iter().any(|ended| ended.is_suspect) {
@@ -115,7 +118,7 @@ async fn with_others(first: Result<Ended, JoinError>, watches: &mut JoinSet<Ende
     ended
 }
 
-/// Those that refuse a connection once more.
+/// Returns the suspects that reject a second connection.
 async fn dead(ended: Vec<Ended>) -> Vec<Watched> {
     let suspects = ended.into_iter().filter(|ended| ended.is_suspect);
     let verdicts = suspects

@@ -1,4 +1,4 @@
-//! Keys of a properties file that Kafka takes without naming them in its documentation.
+//! Undocumented property keys that Kafka accepts.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,8 @@ use super::table::broker_config;
 /// Configs of one listener: `listener.name.<listener>.<config>`.
 const LISTENER_PREFIX: &str = "listener.name.";
 
-/// These may have a SASL mechanism before the config: `listener.name.<listener>.<mechanism>.<config>`.
+/// These may have a SASL mechanism before the config:
+/// `listener.name.<listener>.<mechanism>.<config>`.
 const OF_MECHANISMS: &[&str] = &[
     "connections.max.reauth.ms",
     "sasl.jaas.config",
@@ -16,14 +17,14 @@ const OF_MECHANISMS: &[&str] = &[
     "sasl.server.callback.handler.class",
 ];
 
-/// What begins so is for a Java class that another config names.
+/// Prefixes of keys for Java classes named by other configs.
 const OF_CLASSES: &[&str] = &["config.providers.", "metrics.context."];
 
-/// The configs that say how keys for other classes begin.
+/// Configs whose values define further key prefixes.
 const PREFIX_CONFIGS: &[&str] =
     &["remote.log.metadata.manager.impl.prefix", "remote.log.storage.manager.impl.prefix"];
 
-/// Configs that Kafka's own developers use.
+/// Kafka's internal configs.
 const INTERNAL: &[&str] = &[
     "controller.performance.always.log.threshold.ms",
     "controller.performance.sample.period.ms",
@@ -47,10 +48,10 @@ const INTERNAL: &[&str] = &[
     "unstable.feature.versions.enable",
 ];
 
-/// What a property of a file is.
+/// The kind of a property key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Property<'a> {
-    /// This config, or one that does not exist.
+    /// A plain config key, possibly unknown.
     Config(&'a str),
     /// This config, for one listener.
     OfListener(&'a str),
@@ -59,7 +60,7 @@ pub(super) enum Property<'a> {
 }
 
 impl<'a> Property<'a> {
-    /// What `key` is in a file with these properties.
+    /// Classifies `key`, given the other properties.
     pub(super) fn of(key: &'a str, properties: &BTreeMap<String, String>) -> Self {
         if let Some((_, config)) =
             key.strip_prefix(LISTENER_PREFIX).and_then(|rest| rest.split_once('.'))

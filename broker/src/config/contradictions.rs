@@ -1,4 +1,4 @@
-//! Values that make no sense together.
+//! Checks for conflicting config values.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use super::effective::Configs;
 pub(super) const PER_IP: &str = "max.connections.per.ip";
 pub(super) const OVERRIDES: &str = "max.connections.per.ip.overrides";
 
-/// Whether these configs of brokers let nobody connect, and so change them back.
+/// Detects configs that block all connections and so could not be reverted.
 pub(super) fn locks_everybody_out(configs: &BTreeMap<String, String>) -> Option<&'static str> {
     let text = |key: &str| configs.get(key).map_or("", |value| value.trim());
     (text(PER_IP).parse() == Ok(0) && text(OVERRIDES).is_empty()).then_some(
@@ -15,7 +15,7 @@ pub(super) fn locks_everybody_out(configs: &BTreeMap<String, String>) -> Option<
     )
 }
 
-/// What would hurt, though the broker can start. Kafka refuses most of it.
+/// Returns harmful combinations that do not prevent startup. Kafka rejects most of them.
 pub(super) fn of_properties(configs: &Configs) -> Vec<String> {
     let long = |key: &str| configs.static_long(key);
     let above = |(key, value): (&str, i64), (limit, most): (&str, i64), why: &str| {
@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn contradictions_are_named() {
+    fn reports_conflicts() {
         assert_eq!(of_properties(&configs(&[])), Vec::<String>::new());
         let lags = |least, most| {
             let (min, max) =
@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_is_locked_out() {
+    fn detects_connection_lockout() {
         let with = |overrides: &str| {
             BTreeMap::from([
                 (PER_IP.to_owned(), "0".to_owned()),

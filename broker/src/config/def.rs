@@ -1,26 +1,20 @@
 use std::str::FromStr;
 
-/// One config that Kafka knows.
+/// The definition of a Kafka config.
 #[derive(Debug)]
 pub(crate) struct ConfigDef {
-    /// Kafka's key.
     pub(crate) name: &'static str,
-    /// Its type.
     pub(crate) kind: Kind,
-    /// What holds when nothing is set; `None`: nothing holds.
     pub(crate) default: Option<&'static str>,
-    /// Which values are allowed.
     pub(crate) valid: Valid,
     /// Whether it may be changed while the broker runs.
     pub(crate) update: Update,
-    /// Kafka's documentation of it.
     pub(crate) doc: &'static str,
 }
 
 /// The type of a config's value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// `true` or `false`.
     Boolean,
     /// 32 bits.
     Int,
@@ -28,11 +22,9 @@ pub(crate) enum Kind {
     Short,
     /// 64 bits.
     Long,
-    /// Floating point.
     Double,
     /// Items separated by commas.
     List,
-    /// Any text.
     Text,
     /// Text that is never shown.
     Password,
@@ -43,21 +35,17 @@ pub(crate) enum Kind {
 /// Allowed values, beyond the type.
 #[derive(Debug)]
 pub(crate) enum Valid {
-    /// Whatever the type allows.
     Any,
-    /// From here on.
+    /// An inclusive lower bound.
     AtLeast(i64),
-    /// From the first to the second.
+    /// An inclusive integer range.
     Range(i64, i64),
-    /// From the first to the second.
+    /// An inclusive floating-point range.
     Between(f64, f64),
-    /// One of these.
     OneOf(&'static [&'static str]),
     /// One of these, in upper or lower case.
     OneOfAnyCase(&'static [&'static str]),
-    /// A list of these.
     ListOf(&'static [&'static str]),
-    /// Not empty.
     NonEmpty,
     /// 1 to 9, or -1.
     GzipLevel,
@@ -82,7 +70,7 @@ impl ConfigDef {
     /// Checks a value.
     ///
     /// # Errors
-    /// What the value must be.
+    /// If the value is invalid. The message states the constraint.
     pub(crate) fn check(&self, value: &str) -> Result<(), String> {
         match self.kind {
             Kind::Boolean => match value.trim().to_ascii_lowercase().as_str() {
@@ -171,7 +159,6 @@ impl Valid {
     }
 }
 
-/// Items of a value of type LIST.
 pub(crate) fn list_items(value: &str) -> impl Iterator<Item = &str> {
     value.split(',').map(str::trim).filter(|item| !item.is_empty())
 }

@@ -10,16 +10,16 @@ use super::properties::{self, PropertiesError};
 use super::synonyms;
 use super::table::{broker_config, topic_config};
 
-/// What holds for this broker and its topics.
+/// The effective configuration of this broker and its topics.
 #[derive(Clone, Default)]
 pub(crate) struct Configs {
     node_id: i32,
-    /// The broker's properties, and what it was given by other means (folder, listeners).
+    /// Static properties, plus startup arguments such as the data directory and listeners.
     statics: BTreeMap<String, String>,
 }
 
 impl std::fmt::Debug for Configs {
-    /// The values may be passwords.
+    /// Omits values, which may be passwords.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_list().entries(self.statics.keys()).finish()
     }
@@ -43,14 +43,13 @@ pub(crate) enum Source {
     Group = 8,
 }
 
-/// One layer's word about a config.
+/// A config's value in one layer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Entry {
     /// The key under which it is set (a topic config may come from a broker config).
     pub(crate) name: &'static str,
     /// The value, in that key's unit.
     pub(crate) value: Option<String>,
-    /// The layer.
     pub(crate) source: Source,
 }
 
@@ -58,7 +57,7 @@ impl Configs {
     /// The configs of a broker with these properties.
     ///
     /// # Errors
-    /// Unknown keys and values that are not allowed.
+    /// If a key is unknown or a value is invalid.
     pub(crate) fn new(
         node_id: i32,
         properties: &BTreeMap<String, String>,
@@ -75,13 +74,13 @@ impl Configs {
         Ok(configs)
     }
 
-    /// Puts a value that does not come from the properties where DescribeConfigs finds it.
+    /// Exposes a value from outside the properties to DescribeConfigs.
     pub(crate) fn show(&mut self, key: &str, value: String) {
         debug_assert!(broker_config(key).is_some(), "{key}");
         self.statics.insert(key.to_owned(), value);
     }
 
-    /// Whether the broker's properties (or the command line) say anything about a key.
+    /// Returns whether `key` is set in the properties or on the command line.
     pub(crate) fn is_static(&self, key: &str) -> bool {
         self.statics.contains_key(key)
     }
@@ -94,7 +93,7 @@ impl Configs {
         self.topic_default(image, key)
     }
 
-    /// What holds for topics that do not set a config.
+    /// Returns the value for topics without an override.
     pub(crate) fn topic_default(&self, image: &MetadataImage, key: &str) -> String {
         let behind = synonyms::of_topic(key);
         for layer in Layer::ALL {
@@ -107,7 +106,6 @@ impl Configs {
         topic_config(key).and_then(|def| def.default).unwrap_or_default().to_owned()
     }
 
-    /// A topic config of an integer type.
     pub(crate) fn topic_long(&self, image: &MetadataImage, topic: &TopicImage, key: &str) -> i64 {
         integer(key, &self.topic(image, topic, key))
     }
@@ -120,12 +118,10 @@ impl Configs {
         value.map(|value| value.trim().to_owned())
     }
 
-    /// A broker config of an integer type.
     pub(crate) fn broker_long(&self, image: &MetadataImage, key: &str) -> i64 {
         integer(key, &self.broker(image, key).unwrap_or_default())
     }
 
-    /// A broker config of type BOOLEAN.
     pub(crate) fn broker_bool(&self, image: &MetadataImage, key: &str) -> bool {
         self.broker(image, key).is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
     }
@@ -136,7 +132,8 @@ impl Configs {
         integer(key, self.statics.get(key).map(String::as_str).or(default).unwrap_or("0"))
     }
 
-    /// A broker config of type STRING or LIST that cannot change while running; empty when nothing is set.
+    /// A broker config of type STRING or LIST that cannot change while running; empty when nothing
+    /// is set.
     pub(crate) fn static_text(&self, key: &str) -> String {
         let default = broker_config(key).and_then(|def| def.default);
         self.statics.get(key).map(String::as_str).or(default).unwrap_or_default().to_owned()
@@ -149,7 +146,7 @@ impl Configs {
         value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
     }
 
-    /// What each layer says about a topic config, the one that holds first; never empty.
+    /// Returns a topic config's values in order of precedence. Never empty.
     pub(crate) fn explain_topic(
         &self,
         image: &MetadataImage,
@@ -170,7 +167,7 @@ impl Configs {
         (Some(self.topic(image, topic, def.name)).filter(|_| def.default.is_some()), entries)
     }
 
-    /// What each layer says about a broker config, the one that holds first; never empty.
+    /// Returns a broker config's values in order of precedence. Never empty.
     pub(crate) fn explain_broker(
         &self,
         image: &MetadataImage,
@@ -185,7 +182,7 @@ impl Configs {
         (self.broker(image, def.name), entries)
     }
 
-    /// What each layer says about a group config, the one that holds first; never empty.
+    /// Returns a group config's values in order of precedence. Never empty.
     pub(crate) fn explain_group(
         &self,
         image: &MetadataImage,
@@ -203,7 +200,7 @@ impl Configs {
         (own.or_else(|| self.broker(image, for_all?.name)), entries)
     }
 
-    /// What is set for all brokers while running about a config.
+    /// Returns a config's dynamic cluster-wide default.
     pub(crate) fn explain_all_brokers(
         image: &MetadataImage,
         def: &'static ConfigDef,
@@ -265,7 +262,7 @@ impl Layer {
     }
 }
 
-/// Values were checked when they were set, so this does not fail but for a key of another type.
+/// Parses a validated value, which fails only for a key of another type.
 fn integer(key: &str, value: &str) -> i64 {
     value.trim().parse().unwrap_or_else(|_| {
         debug_assert!(false, "{key}={value} is not an integer");

@@ -1,14 +1,14 @@
-//! What the configs of a single group may be: the broker's properties limit them.
+//! Validates group configs against the broker's limits.
 
 use quorum::controller::ConfigError;
 use quorum::image::ConfigMap;
 
 use super::effective::Configs;
 
-/// The protocols whose groups have configs of their own; the names of these begin with it.
+/// The protocols with per-group configs, used as key prefixes.
 const PROTOCOLS: [&str; 2] = ["consumer", "streams"];
 
-/// The broker's properties with the least and the most that a group may set `<protocol>.<what>` to, if there are any.
+/// Returns the broker keys for the minimum and maximum of `<protocol>.<what>`, if any.
 pub(crate) fn limit_keys(protocol: &str, what: &str) -> Option<(Option<String>, String)> {
     let key = |side: &str, what: &str| format!("group.{protocol}.{side}.{what}");
     match what {
@@ -18,7 +18,7 @@ pub(crate) fn limit_keys(protocol: &str, what: &str) -> Option<(Option<String>, 
     }
 }
 
-/// Checks a value against what groups may set for themselves.
+/// Checks a group override against the broker's limits.
 pub(super) fn check(configs: &Configs, key: &str, value: &str) -> Result<(), String> {
     let limits = key.split_once('.').and_then(|(protocol, what)| limit_keys(protocol, what));
     let (Some((min, max)), Ok(value)) = (limits, value.trim().parse::<i64>()) else {

@@ -1,21 +1,22 @@
-//! Kafka's configs of brokers and topics: which there are, what they may be, and what holds now.
+//! Broker and topic configs: definitions, validation and effective values.
 //!
-//! | module | what |
+//! | module | purpose |
 //! |---|---|
 //! | `table` | the definitions: name, type, default, allowed values, whether they change while running, documentation |
 //! | `def` | one definition, and the check of a value against it |
 //! | `synonyms` | which broker configs a topic config falls back to, with their units |
-//! | `effective` | [`Configs`]: the value that holds for a broker or topic, and where it comes from |
+//! | `effective` | [`Configs`]: effective values and their sources |
 //! | `schema` | the same table as the controller sees it ([`quorum::controller::ConfigSchema`]) |
-//! | `group_rules` | what the configs of a single group may be |
+//! | `group_rules` | limits on group configs |
 //! | `properties` | a broker's properties file |
-//! | `accepted` | the keys in it that Kafka takes without documenting them |
-//! | `contradictions` | values that make no sense together |
-//! | `support` | which configs have an effect here; the others are accepted and shown, and said to have none |
+//! | `accepted` | undocumented keys that Kafka accepts |
+//! | `contradictions` | conflicting values |
+//! | `support` | the configs that have an effect |
 //! | `without_effect` | why the others have none |
 //! | `markdown` | the reference page |
 //!
-//! Layers, first wins: topic or group, this broker (dynamic), all brokers (dynamic), this broker's properties, default.
+//! Layers, first wins: topic or group, this broker (dynamic), all brokers (dynamic), this broker's
+//! properties, default.
 
 mod accepted;
 mod contradictions;

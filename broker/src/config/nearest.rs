@@ -1,6 +1,6 @@
-/// The name that looks most like `key`, if any does.
+/// Returns the name most similar to `key`, if any is close.
 pub(super) fn nearest<'a>(key: &str, names: impl Iterator<Item = &'a str>) -> Option<&'a str> {
-    // Beyond that length nobody meant one of our names; the cost grows with it.
+    // A longer key cannot be a typo, and would be expensive to compare.
     const LONGEST: usize = 100;
     if key.len() > LONGEST {
         return None;
@@ -9,7 +9,7 @@ pub(super) fn nearest<'a>(key: &str, names: impl Iterator<Item = &'a str>) -> Op
     names.map(|name| (distance(key, name), name)).filter(|(d, _)| *d <= most).min().map(|(_, n)| n)
 }
 
-/// How many characters must be added, dropped or changed (Levenshtein).
+/// Returns the Levenshtein distance.
 fn distance(a: &str, b: &str) -> usize {
     let mut row: Vec<usize> = (0..=b.len()).collect();
     for (i, x) in a.bytes().enumerate() {

@@ -1,4 +1,4 @@
-//! What a broker's properties file may say.
+//! Validation of the broker's properties file.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use super::schema::check_served;
 use super::table::{broker_config, broker_configs};
 use super::without_effect;
 
-/// These configs, and those that begin with one that ends with a dot, may differ from listener to listener.
+/// Configs that can be set per listener. A trailing dot marks a prefix.
 const OF_LISTENERS: &[&str] = &[
     "ssl.",
     "sasl.",
@@ -19,7 +19,7 @@ const OF_LISTENERS: &[&str] = &[
     "max.connection.creation.rate",
 ];
 
-/// What is wrong with a broker's properties: every fault, not only the first.
+/// All errors found in a broker's properties.
 #[derive(Debug, Error, Clone, PartialEq, Eq)]
 #[error("{}", .0.join("; "))]
 pub struct PropertiesError(pub Vec<String>);
@@ -27,14 +27,14 @@ pub struct PropertiesError(pub Vec<String>);
 /// Checks a broker's properties.
 ///
 /// # Errors
-/// Unknown keys (with the nearest one that exists) and values that are not allowed.
+/// If a value is invalid or a key is unknown. The error suggests the closest key.
 pub fn check(properties: &BTreeMap<String, String>) -> Result<(), PropertiesError> {
     let faults: Vec<String> =
         properties.iter().filter_map(|(key, value)| fault(key, value, properties)).collect();
     if faults.is_empty() { Ok(()) } else { Err(PropertiesError(faults)) }
 }
 
-/// Says in the broker's log which properties change nothing: a security setting must not seem to work.
+/// Warns about ignored properties, so that a security setting never silently has no effect.
 pub(super) fn warn_without_effect(properties: &BTreeMap<String, String>) {
     for (key, value) in properties {
         if let Some(reason) = why_ignored(key, value, properties) {
@@ -43,7 +43,7 @@ pub(super) fn warn_without_effect(properties: &BTreeMap<String, String>) {
     }
 }
 
-/// Why a property changes nothing, though it asks for something else than the default.
+/// Returns the reason a non-default property has no effect.
 fn why_ignored(
     key: &str,
     value: &str,
@@ -89,9 +89,9 @@ fn fault(key: &str, value: &str, properties: &BTreeMap<String, String>) -> Optio
 mod tests {
     use super::*;
 
-    /// Apache Kafka's own `server.properties` sets many configs to what they are anyway.
+    /// Kafka's `server.properties` sets many configs to their defaults.
     #[test]
-    fn only_what_asks_for_something_else_is_named() {
+    fn warns_only_about_non_default_values() {
         let properties = BTreeMap::new();
         let ignored = |key, value| why_ignored(key, value, &properties).is_some();
         assert!(!ignored("num.network.threads", "3"));

@@ -14,20 +14,21 @@ use super::table::{
 };
 use super::{contradictions, group_rules};
 
-/// A topic's config that the controller refuses.
+/// A topic config that the controller would reject.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct TopicConfigError {
     /// The config's key.
     pub key: String,
-    /// What is wrong with it, as the controller says it.
+    /// The controller's error message.
     pub message: String,
 }
 
-/// Checks a topic's `configs` as the controller does, those that `is_set` anew one by one.
+/// Validates topic configs as the controller does. Keys selected by `is_set` are also checked
+/// individually.
 ///
 /// # Errors
-/// The first config that the controller would refuse.
+/// If a config is invalid. Only the first is reported.
 pub fn check_topic_configs(
     configs: &BTreeMap<String, String>,
     is_set: impl Fn(&str) -> bool,
@@ -48,10 +49,10 @@ pub fn check_topic_configs(
     })
 }
 
-/// The tables as the controller asks them.
+/// The config schema used by the controller.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct TableSchema {
-    /// Its own: they limit what groups may set for themselves.
+    /// This node's configs, which bound group overrides.
     configs: Arc<Configs>,
 }
 
@@ -60,7 +61,7 @@ impl TableSchema {
         Self { configs }
     }
 
-    /// Whoever could not connect could not change it back.
+    /// Rejects limits that would block the connections needed to revert them.
     fn check_connections(&self, configs: &ConfigMap) -> Result<(), ConfigError> {
         let reason = contradictions::locks_everybody_out(configs);
         match reason.filter(|_| !self.configs.is_static(contradictions::OVERRIDES)) {
@@ -139,7 +140,8 @@ fn changeable(resource: &ConfigResource, key: &str) -> Result<&'static ConfigDef
     }
 }
 
-/// The metadata log is not encrypted, and how clients connect and log in is read at the start alone.
+/// Rejects secrets, since the metadata log is unencrypted, and connection and authentication
+/// settings, which are read only at startup.
 fn check_storable(def: &ConfigDef) -> Result<(), String> {
     if def.is_sensitive() {
         Err("secrets are not kept in the metadata: set it in the broker's properties file; key and trust store files are read again when they change".to_owned())
@@ -156,7 +158,7 @@ fn check_storable(def: &ConfigDef) -> Result<(), String> {
     }
 }
 
-/// What Kafka allows but nobody here would act on, with harm if it were silently accepted.
+/// Rejects values that Kafka allows but that would be harmful to accept silently.
 pub(super) fn check_served(def: &ConfigDef, value: &str) -> Result<(), String> {
     match def.name {
         "remote.storage.enable" if value.trim().eq_ignore_ascii_case("true") => {
@@ -173,7 +175,7 @@ pub(super) fn check_served(def: &ConfigDef, value: &str) -> Result<(), String> {
         {
             Err("must not be 0: use -1 to keep records indefinitely".to_owned())
         }
-        // A broker that ignored it would serve everybody.
+        // Ignoring this would leave all requests unrestricted.
         "authorizer.class.name" if !["", STANDARD_AUTHORIZER].contains(&value.trim()) => {
             Err(format!("only {STANDARD_AUTHORIZER} is known"))
         }
@@ -188,10 +190,9 @@ pub(super) fn check_served(def: &ConfigDef, value: &str) -> Result<(), String> {
     }
 }
 
-/// The one value of `authorizer.class.name` that is known.
+/// The only supported `authorizer.class.name`.
 const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
-/// The principals of `super.users`.
 pub(crate) fn super_users(
     text: &str,
 ) -> impl Iterator<Item = Result<Principal, security::principal::PrincipalError>> {

@@ -1,5 +1,5 @@
-//! Which configs do something here. Kafka's other configs are accepted (so that an existing file and existing tools
-//! work), shown by DescribeConfigs, and named in the broker's log when a properties file sets them.
+//! The configs that have an effect. Kafka's others are accepted for compatibility, shown by
+//! DescribeConfigs and logged if set in the properties.
 
 /// Whether setting a broker config changes what the broker does.
 pub(super) fn has_effect(key: &str) -> bool {
@@ -11,7 +11,7 @@ pub(super) fn topic_has_effect(key: &str) -> bool {
     TOPIC.contains(&key)
 }
 
-/// Broker configs with an effect. A config gets here in the commit that makes it work.
+/// Broker configs with an effect. Add a config in the commit that implements it.
 const BROKER: &[&str] = &[
     "add.partitions.to.txn.retry.backoff.max.ms",
     "add.partitions.to.txn.retry.backoff.ms",
@@ -254,7 +254,7 @@ mod tests {
         }
     }
 
-    /// The default of a topic config does what the topic config does.
+    /// A topic config and its broker default must agree on having an effect.
     #[test]
     fn topic_configs_have_an_effect_with_their_defaults() {
         for def in topic_configs() {

@@ -1,4 +1,4 @@
-//! Which broker configs say what holds for topics that do not say it themselves.
+//! The broker configs that supply defaults for topic configs.
 
 /// From the unit of a broker config to that of the topic config.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,7 +49,7 @@ const TOPIC: &[(&str, &[(&str, Unit)])] = &[
     ("unclean.leader.election.enable", &[("unclean.leader.election.enable", Same)]),
 ];
 
-/// Broker configs that say the same in another unit.
+/// Equivalent broker configs in different units.
 const BROKER: &[&[&str]] = &[
     &["log.roll.ms", "log.roll.hours"],
     &["log.roll.jitter.ms", "log.roll.jitter.hours"],
@@ -57,12 +57,12 @@ const BROKER: &[&[&str]] = &[
     &["log.retention.ms", "log.retention.minutes", "log.retention.hours"],
 ];
 
-/// Broker configs behind a topic config, in the order in which they count.
+/// Returns a topic config's broker synonyms in order of precedence.
 pub(super) fn of_topic(key: &str) -> &'static [(&'static str, Unit)] {
     TOPIC.iter().find(|(topic, _)| *topic == key).map_or(&[], |(_, brokers)| brokers)
 }
 
-/// Other broker configs that hold when this one is not set.
+/// Returns a broker config's fallbacks.
 pub(super) fn of_broker(key: &str) -> &'static [&'static str] {
     let after = |group: &&'static [&'static str]| {
         let at = group.iter().position(|name| *name == key)?;

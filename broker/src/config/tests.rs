@@ -26,7 +26,7 @@ fn image(set: &[(ConfigResource, &str, &str)]) -> MetadataImage {
 }
 
 #[test]
-fn every_default_is_allowed_by_its_own_definition() {
+fn all_defaults_are_valid() {
     for def in broker_configs().chain(topic_configs()) {
         if let Some(default) = def.default {
             assert_eq!(def.check(default), Ok(()), "{}={default}", def.name);
@@ -52,7 +52,7 @@ fn defaults_of_topics_and_brokers_agree() {
 }
 
 #[test]
-fn the_first_layer_that_says_something_wins() {
+fn first_layer_with_value_wins() {
     let t = || ConfigResource::Topic("t".into());
     let one = || ConfigResource::Broker(Some(1));
     let all = || ConfigResource::Broker(None);
@@ -140,7 +140,7 @@ fn values_are_checked_by_type_and_range() {
 }
 
 #[test]
-fn brokers_configs_change_only_where_kafka_lets_them() {
+fn dynamic_updates_follow_kafka_update_modes() {
     let (one, all) = (ConfigResource::Broker(Some(1)), ConfigResource::Broker(None));
     let table = [
         (&one, "log.retention.ms", Ok(())),
@@ -160,7 +160,7 @@ fn brokers_configs_change_only_where_kafka_lets_them() {
 }
 
 #[test]
-fn a_wrong_properties_file_is_refused_with_every_fault_and_the_nearest_key() {
+fn invalid_properties_report_all_errors_with_suggestions() {
     let error =
         configs(&[("num.partition", "3"), ("log.retention.ms", "x"), ("ssl.key.password", "s")])
             .unwrap_err();
@@ -171,7 +171,7 @@ fn a_wrong_properties_file_is_refused_with_every_fault_and_the_nearest_key() {
     assert!(configs(&[("listener.name.external.ssl.client.auth", "required")]).is_ok());
 }
 
-/// What Apache Kafka 4.3's own file for a broker sets.
+/// Uses the broker properties shipped with Apache Kafka 4.3.
 #[test]
 fn kafkas_own_file_is_accepted() {
     let file = "process.roles=broker,controller

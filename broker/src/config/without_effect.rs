@@ -1,8 +1,8 @@
-//! Why setting a config does nothing here. The first group that has the key counts.
+//! Reasons why configs have no effect. The first matching group applies.
 
 use super::support;
 
-/// Keys with one reason. One that ends with a dot or begins with one stands for all with that beginning or end.
+/// Keys that share a reason. A trailing dot matches a prefix, and a leading dot a suffix.
 pub(super) struct Group {
     pub(super) reason: &'static str,
     keys: &'static [&'static str],

@@ -1,7 +1,8 @@
 //! [`Budget`]: the memory that all connections together have for large requests that are being received (`queued.max.request.bytes`).
 //!
-//! A connection whose buffer cannot grow is not read, so TCP slows its client down. Half-received frames could then wait for each other for
-//! ever; so one connection of each pool at a time, the one that has waited longest, may finish its frame beyond the budget.
+//! A connection whose buffer cannot grow is not read, which applies TCP backpressure. Partial
+//! frames could then deadlock, so the longest waiter in each pool may exceed the budget to finish
+//! its frame.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use crate::metrics::connection::ConnectionMetrics;
 /// Frames up to this size are those of clients with default settings.
 const ORDINARY_BYTES: usize = 2 * 1024 * 1024;
 
-/// Who sends a frame.
+/// The kind of peer that sends a frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Sender {
     Node,
@@ -25,18 +26,18 @@ pub(super) enum Sender {
 /// Three pools, so that the frames in one never wait for those in another.
 #[derive(Debug)]
 pub(crate) struct Budget {
-    /// A quarter.
+    /// A quarter of the budget, for other nodes.
     nodes: Arc<Pool>,
-    /// A half.
+    /// Half of the budget.
     ordinary: Arc<Pool>,
-    /// A quarter: very large frames, and those of clients that have not logged in.
+    /// A quarter, for very large frames and unauthenticated clients.
     others: Arc<Pool>,
 }
 
 #[derive(Debug)]
 struct Pool {
     bytes: Arc<Semaphore>,
-    /// One permit: its holder takes no bytes.
+    /// A single permit to exceed the budget.
     excess: Arc<Semaphore>,
     metrics: ConnectionMetrics,
 }
@@ -69,7 +70,7 @@ enum Grant {
     Excess(OwnedSemaphorePermit),
 }
 
-/// What one frame has of the budget, until this is dropped.
+/// One frame's reservation, released on drop.
 pub(super) struct Share {
     pool: Arc<Pool>,
     bytes: usize,
@@ -79,7 +80,7 @@ pub(super) struct Share {
 }
 
 impl Share {
-    /// Ready when the frame may have a buffer of this size. Until then it is asked for the same size.
+    /// Reserves `capacity` bytes. Must be polled with the same value until ready.
     pub(super) fn poll_cover(&mut self, cx: &mut Context<'_>, capacity: usize) -> Poll<()> {
         let more = capacity.saturating_sub(self.bytes);
         if more > 0 && self.excess.is_none() {
@@ -142,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn one_frame_at_a_time_goes_on_when_a_pool_is_exhausted() {
+    fn exhausted_pool_admits_one_frame_at_a_time() {
         let metrics = ConnectionMetrics::default();
         let budget = Budget::new(200, &metrics);
         let [mut a, mut b, mut c] = [(); 3].map(|()| budget.share(Sender::Client, 1_000));

@@ -6,22 +6,22 @@ use tokio::time::Instant;
 
 use crate::session::CloseReason;
 
-/// A request that has begun must grow by so many bytes, or end, within [`STALLED_FRAME`].
+/// A partial request must complete or grow by this much within [`STALLED_FRAME`].
 const FRAME_STEP_BYTES: usize = 64 * 1024;
 const STALLED_FRAME: Duration = Duration::from_secs(30);
-/// The same while other requests need its memory.
+/// The stall timeout while other requests need the memory.
 const STALLED_NEEDED_FRAME: Duration = Duration::from_secs(5);
-/// How long a response may stay unread, also where idle connections are never closed.
+/// Timeout for unread responses, even if the idle timeout is disabled.
 const LONGEST_UNREAD: Duration = Duration::from_secs(600);
-/// The next look where nothing is due.
+/// The check interval when no deadline is set.
 const FAR: Duration = Duration::from_secs(3_600);
 
-/// What a connection waits for.
+/// The events that a connection is waiting for.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Waits {
     /// For the rest of a request, which it is ready to read.
     pub(super) for_frame: bool,
-    /// Other requests need that one's memory.
+    /// Whether other requests need the partial frame's memory.
     pub(super) is_memory_needed: bool,
     /// For the client to read.
     pub(super) for_reader: bool,
@@ -29,12 +29,12 @@ pub(super) struct Waits {
     pub(super) for_broker: bool,
 }
 
-/// The times since which a connection has been waiting. What is `None` begins at the next check.
+/// The start times of a connection's waits. `None` starts at the next check.
 #[derive(Debug)]
 pub(super) struct Deadlines {
-    /// Also for a client that takes none of its responses: a consumer may be busy for long between two polls.
+    /// Also applies to unread responses, since a consumer may be busy between polls.
     max_idle: Duration,
-    /// `None` once the client has logged in.
+    /// `None` once the client has authenticated.
     pub(super) log_in_by: Option<Instant>,
     idle_since: Option<Instant>,
     frame_since: Option<Instant>,
@@ -65,7 +65,7 @@ impl Deadlines {
         (self.idle_since, self.unread_since) = (None, None);
     }
 
-    /// When to check again, which is after `now`; or why the connection ends.
+    /// Returns the time of the next check, or the reason to close the connection.
     pub(super) fn check(&mut self, now: Instant, waits: Waits) -> Result<Instant, CloseReason> {
         let since = |since: &mut Option<Instant>, holds: bool| {
             *since = holds.then(|| since.unwrap_or(now));
@@ -99,7 +99,7 @@ impl Deadlines {
 mod tests {
     use super::*;
 
-    /// After how many seconds, and why, a connection ends that does `each_second`.
+    /// Runs `each_second` until the connection closes. Returns the elapsed seconds and the reason.
     fn end(waits: Waits, each_second: fn(&mut Deadlines)) -> Option<(u64, CloseReason)> {
         let (mut deadlines, start) =
             (Deadlines::new(Duration::from_secs(600), None), Instant::now());

@@ -1,7 +1,8 @@
 //! Writes segments through TLS.
 //!
-//! Up to [`PIECE_BYTES`] go to rustls at once, whatever segments they are of: it cuts them into full records, and one system call writes
-//! those. File ranges are read into a buffer of the thread, so a connection holds nothing but the records that its socket has not taken.
+//! Up to [`PIECE_BYTES`] are passed to rustls together, across segments, giving full TLS records
+//! and one system call. File ranges use a thread-local buffer, so a connection holds only unsent
+//! TLS records.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -16,23 +17,26 @@ use transport::Stream;
 
 use super::output::MAX_SLICES;
 
-/// As much as an encrypted [`Stream`] takes when nothing waits in it. A read of a cold file blocks for less than a `sendfile` does.
+/// The capacity of an empty encrypted [`Stream`]. A cold read of this size blocks less than a
+/// `sendfile`.
 const PIECE_BYTES: usize = 128 * 1024;
-/// Unused bytes at the front of the buffer. rustls copies from it to five bytes behind the start of a page, and AMD's processors copy
-/// twenty times as slowly when the target's place in its page is just behind the source's (glibc's bug 30994).
+/// Padding at the front of the buffer. rustls copies to five bytes past a page boundary, and AMD
+/// processors copy twenty times slower when the destination's page offset is just past the source's
+/// (glibc bug 30994).
 const SKIPPED_BYTES: usize = 2048;
 
 thread_local! {
     static FROM_FILES: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Writes a piece from the front of `segments`, and says how long it was. The stream has to be flushed in the end.
+/// Writes a chunk from the front of `segments` and returns its length. The caller must flush the
+/// stream.
 pub(super) fn poll_write(
     cx: &mut Context<'_>,
     stream: &mut Stream,
     segments: &VecDeque<Segment>,
 ) -> Poll<io::Result<usize>> {
-    // What the stream did not take would have to be read again.
+    // Flush first, since data that the stream rejects would have to be read again.
     ready!(Pin::new(&mut *stream).poll_flush(cx))?;
     FROM_FILES.with_borrow_mut(|buffer| {
         buffer.resize(SKIPPED_BYTES + PIECE_BYTES, 0);

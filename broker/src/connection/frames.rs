@@ -1,7 +1,8 @@
-//! Cuts frames out of the byte stream.
+//! Splits the byte stream into frames.
 //!
-//! A busy connection uses a small buffer again once its frames are dropped; an idle one has none. A new one is as large as what the peer has sent before suggests, so a steady stream of large
-//! frames is read without copying, and a length alone, which anybody can send, takes little memory.
+//! A busy connection reuses a small buffer, and an idle one has none. New buffers are sized from
+//! the peer's past traffic, so steady large frames need no copying and an untrusted length prefix
+//! reserves little memory.
 
 use std::io;
 use std::pin::Pin;
@@ -13,14 +14,14 @@ use tokio::io::AsyncRead;
 
 use crate::session::CloseReason;
 
-/// Room for a read when the length of the next frame is not known: at least, and at most.
+/// Minimum and maximum read size while the next frame's length is unknown.
 const MIN_READ_BYTES: usize = 2 * 1024;
 const MAX_READ_BYTES: usize = 64 * 1024;
-/// Room behind a frame: a read that does not fill its buffer shows that the socket is empty, which saves a system call.
+/// Spare capacity after a frame. A short read shows that the socket is empty, saving a system call.
 const SLACK_BYTES: usize = 64;
-/// A buffer up to this size is a connection's own; a larger one comes out of the [`super::budget::Budget`].
+/// Larger buffers are charged to the [`super::budget::Budget`].
 pub(super) const SMALL_BYTES: usize = MAX_READ_BYTES + SLACK_BYTES;
-/// Room for a frame of which nothing but the length has come: for a new peer, and at most.
+/// Initial and maximum allocation based on a length prefix alone.
 const MIN_TRUSTED_BYTES: usize = 16 * 1024;
 const MAX_TRUSTED_BYTES: usize = 16 * 1024 * 1024;
 
@@ -29,7 +30,7 @@ const MAX_TRUSTED_BYTES: usize = 16 * 1024 * 1024;
 pub(crate) struct Frames {
     buffer: BytesMut,
     pub(super) max_frame_bytes: usize,
-    /// What reads have brought lately.
+    /// The typical size of recent reads.
     usual_read: usize,
     largest_frame: usize,
     /// Something was read since [`Frames::release`], so an empty buffer is kept.
@@ -57,13 +58,14 @@ impl Frames {
         let frame = self.buffer.split_to(len).freeze();
         self.largest_frame = self.largest_frame.max(len);
         if len > MAX_READ_BYTES {
-            // The few bytes behind it must not keep its memory; and what is read before the next length is known is copied.
+            // Copy the trailing bytes so they do not pin the frame's memory. Keep the next read
+            // small, as it is copied too.
             (self.buffer, self.usual_read) = (BytesMut::from(&self.buffer[..]), 0);
         }
         Ok(Some(frame))
     }
 
-    /// The length of the frame at the front, once it is there and if it is allowed.
+    /// Returns the next frame's validated length, if received.
     fn next_len(&self) -> Result<Option<usize>, CloseReason> {
         let Some(prefix) = self.buffer.first_chunk::<LENGTH_BYTES>() else { return Ok(None) };
         let len = i32::from_be_bytes(*prefix);
@@ -78,7 +80,7 @@ impl Frames {
         self.next_len().map_or(true, |len| len.is_some() && self.unfinished().is_none())
     }
 
-    /// The bytes in all of the frame at the front, if some of them are missing.
+    /// Returns the total size of the next frame if it is incomplete.
     pub(super) fn unfinished(&self) -> Option<usize> {
         let total = LENGTH_BYTES + self.next_len().ok()??;
         (total > self.buffer.len()).then_some(total)
@@ -102,7 +104,8 @@ impl Frames {
         }
     }
 
-    /// Reads into a buffer of this size, which is more than [`Frames::buffered`]. 0 bytes: the peer has closed the connection.
+    /// Reads into a buffer of this size, which is more than [`Frames::buffered`]. 0 bytes: the peer
+    /// has closed the connection.
     pub(crate) fn poll_read(
         &mut self,
         cx: &mut Context<'_>,
@@ -140,7 +143,6 @@ impl Frames {
         }
     }
 
-    /// Bytes read and not handled.
     pub(super) fn buffered(&self) -> usize {
         self.buffer.len()
     }

@@ -9,10 +9,9 @@ use super::Frames;
 use super::budget::Share;
 use super::frames::SMALL_BYTES;
 
-/// What a connection has received.
 pub(super) struct Input {
     pub(super) frames: Frames,
-    /// Of the unfinished frame at the front, if its buffer is large.
+    /// The budget reserved for a large partial frame.
     share: Option<Share>,
     /// The last attempt to read ended at the socket, not at a limit.
     is_reading: bool,
@@ -23,8 +22,9 @@ impl Input {
         Self { frames: Frames::new(max_frame_bytes), share: None, is_reading: false }
     }
 
-    /// Reads once; 0 bytes at the end. While no request may be handled (`is_held`) only a little is read ahead, so that a client's
-    /// departure is seen, and the caller polls again when that has changed. `share_for` gets the length of a large frame.
+    /// Reads once and returns 0 at EOF. While `is_held`, reads ahead only enough to detect a
+    /// disconnect, and the caller must poll again afterwards. `share_for` receives a large frame's
+    /// length.
     pub(super) fn poll_read(
         &mut self,
         cx: &mut Context<'_>,
@@ -51,7 +51,7 @@ impl Input {
         Poll::Ready(read)
     }
 
-    /// Nothing more is read; complete frames are still handed out.
+    /// Stops reading. Complete frames remain available.
     pub(super) fn stop(&mut self) {
         if self.share.take().is_some() {
             self.frames = Frames::new(self.frames.max_frame_bytes);

@@ -1,8 +1,9 @@
 //! One client connection, served by one task.
 //!
-//! The task reads frames, hands each to the [`Service`], and writes what is ready, all without switching tasks.
+//! The task reads frames, hands each to the [`Service`], and writes what is ready, all without
+//! switching tasks.
 //!
-//! What one request costs, counted with `strace -c` and by reading the code:
+//! The cost of one request, from `strace -c` and the code:
 //!
 //! | | produce, one batch, `log.flush.before.ack=false` | the same, flushed before the answer | fetch at the tail | fetch of cold data |
 //! |---|---|---|---|---|
@@ -14,20 +15,22 @@
 //!
 //! Pipelined requests that arrive together share `recvfrom` and `writev`.
 //!
-//! Requests are handled one at a time and answered in order, as in Kafka, except that produce requests may overlap
-//! while they wait for the disk or the replicas: the log already fixed their order when they were handled.
+//! Requests are handled one at a time and answered in order, as in Kafka, except that produce
+//! requests may overlap while they wait for the disk or the replicas: the log already fixed their
+//! order when they were handled.
 //!
-//! | module | what |
+//! | module | purpose |
 //! |---|---|
 //! | [`task`] | the steps: handle, write, read |
-//! | [`frames`], [`input`], [`budget`] | cuts frames out of the byte stream, in limited memory |
-//! | [`reply`], [`replies`] | what the service says to a frame, and the order of that |
+//! | [`frames`], [`input`], [`budget`] | framing with bounded memory |
+//! | [`reply`], [`replies`] | replies and their ordering |
 //! | [`output`], [`encrypted`] | writes segments: by `writev` and `sendfile`, or through TLS |
-//! | [`deadlines`] | when a client has taken too long |
+//! | [`deadlines`] | client timeouts |
 //! | [`newcomers`] | limits the number of unauthenticated connections |
 //!
-//! Invariants: responses leave in the order of their requests; an idle connection has no buffer; what a client sends or leaves unread takes
-//! bounded memory for a bounded time; a bad frame closes this connection and nothing else.
+//! Invariants: responses are sent in request order. An idle connection has no buffer. A client's
+//! requests and unread responses use bounded memory for a bounded time. A bad frame closes only its
+//! connection.
 
 mod budget;
 mod deadlines;
@@ -61,7 +64,7 @@ pub(crate) use task::Connection;
 pub(crate) struct Limits {
     /// Longest request frame in bytes (`socket.request.max.bytes`).
     pub(crate) max_frame_bytes: usize,
-    /// The same before the client has logged in (`sasl.server.max.receive.size`).
+    /// The frame limit before authentication (`sasl.server.max.receive.size`).
     pub(crate) max_login_frame_bytes: usize,
     /// A connection without traffic for this long is closed (`connections.max.idle.ms`).
     pub(crate) max_idle: Duration,
@@ -97,7 +100,8 @@ impl<S: Service> Connection<'_, S> {
                 Ok(next) => next,
                 Err(reason) => return Poll::Ready(reason),
             };
-            // A timer that is too early stays: moving it for each request would cost more than a needless wake-up.
+            // Leave an early timer alone. Resetting it per request costs more than a spurious
+            // wakeup.
             if next < timer.deadline() || timer.is_elapsed() {
                 timer.as_mut().reset(next);
             }

@@ -8,21 +8,21 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-/// So many at once. Further connections wait in the system's queue.
+/// Maximum unauthenticated connections. Further ones wait in the backlog.
 const MAX_NEWCOMERS: usize = 2_048;
-/// The time for the handshake and the login together.
+/// Combined timeout for the TLS handshake and authentication.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(30);
-/// While others wait, the oldest one is closed after this time: connections that stay silent must not keep everybody out.
+/// Age at which the oldest is evicted when full, so silent connections cannot block new ones.
 const CROWDED_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// By the order of their arrival, each with its time and with what closes it.
+/// Unauthenticated connections in arrival order, with their cancellation tokens.
 #[derive(Debug, Default)]
 pub(crate) struct Newcomers(Mutex<BTreeMap<(Instant, u64), CancellationToken>>);
 
 /// One of [`Newcomers`], until it is dropped.
 #[derive(Debug)]
 pub(crate) struct Newcomer {
-    /// When its connection ends unless it has logged in.
+    /// The authentication deadline.
     pub(crate) deadline: Instant,
     of: Arc<Newcomers>,
     key: (Instant, u64),
@@ -40,7 +40,7 @@ impl Newcomers {
         Newcomer { deadline: now + LOGIN_TIMEOUT, of: Arc::clone(self), key: (now, number) }
     }
 
-    /// Whether there is room for another one. Closes the oldest one if that makes room.
+    /// Returns whether there is capacity, evicting the oldest connection if it has timed out.
     pub(crate) fn make_room(&self, now: Instant) -> bool {
         let mut all = self.0.lock();
         if all.len() >= MAX_NEWCOMERS
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_oldest_one_makes_room_once_it_has_had_its_time() {
+    fn evicts_oldest_after_timeout_when_full() {
         let (newcomers, now) = (Arc::new(Newcomers::default()), Instant::now());
         let tokens: Vec<_> = (0..MAX_NEWCOMERS).map(|_| CancellationToken::new()).collect();
         let add =

@@ -1,4 +1,5 @@
-//! Writes responses: runs of bytes by `writev`, file ranges by `sendfile`; with TLS by [`super::encrypted`].
+//! Writes responses: runs of bytes by `writev`, file ranges by `sendfile`; with TLS by
+//! [`super::encrypted`].
 
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind, IoSlice};
@@ -13,16 +14,16 @@ use transport::Stream;
 
 use super::encrypted;
 
-/// Pieces of memory that one `writev` takes. Linux allows 1,024; a response seldom has more than a few.
+/// Maximum slices per `writev`. Linux allows 1,024, but responses rarely have many.
 pub(super) const MAX_SLICES: usize = 64;
 
-/// Longest range that one `sendfile` is asked for, so that one reader does not hold a worker for long.
+/// Maximum bytes per `sendfile`, so a single reader cannot block a worker for long.
 const MAX_SENDFILE_BYTES: usize = 1024 * 1024;
 
-/// Segments for which a connection keeps room while it has nothing to write.
+/// Queue capacity retained while there is nothing to write.
 const KEPT_SEGMENTS: usize = 16;
 
-/// What has to be written, in order.
+/// The queue of outgoing segments.
 #[derive(Debug, Default)]
 pub(super) struct Output {
     /// None of them is empty.
@@ -62,7 +63,8 @@ impl Output {
                 }
             };
             if written == 0 {
-                // The response has promised these bytes; without them the client cannot find the next frame.
+                // The length prefix includes these bytes, so the client would lose framing without
+                // them.
                 let why = "the log file ends before the range, or the connection takes no more";
                 return Poll::Ready(Err(io::Error::new(ErrorKind::UnexpectedEof, why)));
             }
@@ -104,7 +106,6 @@ impl Output {
         socket.try_write_vectored(&slices[..count])
     }
 
-    /// Drops what was written.
     fn advance(&mut self, mut written: usize) {
         self.bytes -= written;
         while let Some(front) = self.segments.front_mut().filter(|_| written > 0) {

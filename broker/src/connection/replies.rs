@@ -9,11 +9,11 @@ use super::output::Output;
 use super::reply::{Reply, ReplyFuture};
 use crate::session::CloseReason;
 
-/// Replies that a connection may owe before it handles no further request. Kafka's clients keep 5 in flight, librdkafka up to
-/// 1,000; what is above waits in the socket.
+/// Maximum pending replies before requests are left in the socket. Kafka's clients keep 5 in
+/// flight, librdkafka up to 1,000.
 const MAX_PENDING_REPLIES: usize = 128;
 
-/// Likewise the bytes of responses that are made and not written: a client that does not read gets no more made.
+/// Maximum unwritten response bytes before request handling pauses.
 const MAX_UNWRITTEN_BYTES: usize = 64 * 1024;
 
 /// A reply that cannot be written yet.
@@ -24,7 +24,6 @@ enum Pending {
     Exclusive(ReplyFuture),
 }
 
-/// The replies that have not left.
 #[derive(Default)]
 pub(super) struct Replies {
     pending: VecDeque<Pending>,
@@ -34,7 +33,7 @@ pub(super) struct Replies {
 }
 
 impl Replies {
-    /// Takes the reply to the next request.
+    /// Queues the reply to the next request.
     pub(super) fn push(&mut self, reply: Reply) -> Result<(), CloseReason> {
         match reply {
             Reply::Now(segments) if self.pending.is_empty() => self.output.push(segments),
@@ -50,8 +49,8 @@ impl Replies {
         Ok(())
     }
 
-    /// Moves the replies at the head that are ready to the output. Replies behind it that wait for the disk make progress as well, because
-    /// the flusher, not this task, does the work; only the head needs to be polled.
+    /// Moves ready replies from the head of the queue to the output. Only the head needs polling,
+    /// because the flusher drives later replies.
     pub(super) fn collect(&mut self, cx: &mut Context<'_>) -> Result<(), CloseReason> {
         while let Some(head) = self.pending.front_mut() {
             let segments = match head {
@@ -77,12 +76,11 @@ impl Replies {
             || matches!(self.pending.back(), Some(Pending::Exclusive(_)))
     }
 
-    /// Whether a reply is not made yet.
     pub(super) fn has_pending(&self) -> bool {
         !self.pending.is_empty()
     }
 
-    /// Whether something is owed besides the end of a long poll.
+    /// Returns whether any reply other than a long poll is outstanding.
     pub(super) fn has_more_than_a_long_poll(&self) -> bool {
         let is_exclusive = |reply: &Pending| matches!(reply, Pending::Exclusive(_));
         !self.output.is_empty() || !self.pending.iter().all(is_exclusive)

@@ -1,4 +1,4 @@
-//! What a service says to a frame.
+//! The service interface and its replies.
 
 use std::future::Future;
 use std::net::IpAddr;
@@ -14,28 +14,26 @@ use crate::session::{CloseReason, Session};
 pub(crate) type ReplyFuture =
     Pin<Box<dyn Future<Output = Result<Vec<Segment>, CloseReason>> + Send>>;
 
-/// What handles the frames of connections.
+/// A handler of request frames.
 pub(crate) trait Service: Send + Sync + 'static {
     /// Handles one request frame (without its length). Must not block.
     fn call(self: &Arc<Self>, session: &mut Session, frame: Bytes) -> Reply;
 
-    /// Whether another node of the cluster has this address: no limit keeps it out.
+    /// Returns whether the address belongs to a cluster node, which is exempt from limits.
     fn is_node(&self, _ip: IpAddr) -> bool {
         false
     }
 }
 
-/// The answer to one frame.
 pub(crate) enum Reply {
-    /// Answered.
+    /// An immediate response.
     Now(Vec<Segment>),
-    /// No answer is due (produce with acks=0).
+    /// No response (produce with acks=0).
     Nothing,
-    /// Answered later; the frames behind it may be handled meanwhile.
+    /// A deferred response. Later requests may be handled concurrently.
     Later(ReplyFuture),
-    /// Answered later; the frames behind it wait until then.
+    /// A deferred response that blocks later requests.
     Exclusive(ReplyFuture),
-    /// The connection must end.
     Close(CloseReason),
 }
 
@@ -51,7 +49,6 @@ impl std::fmt::Debug for Reply {
     }
 }
 
-/// A response frame.
 pub(crate) fn encode<M: Message>(
     key: ApiKey,
     version: i16,

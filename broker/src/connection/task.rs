@@ -18,10 +18,9 @@ use super::replies::Replies;
 use super::{Limits, Service};
 use crate::session::{CloseReason, Session};
 
-/// So long a connection keeps an empty buffer for its next request.
+/// How long an idle connection keeps its empty buffer.
 const KEEPS_BUFFER: Duration = Duration::from_secs(1);
 
-/// One client connection.
 pub(crate) struct Connection<'a, S> {
     stream: Stream,
     session: Session,
@@ -30,7 +29,7 @@ pub(crate) struct Connection<'a, S> {
     input: Input,
     replies: Replies,
     deadlines: Deadlines,
-    /// Until the client has logged in.
+    /// Held until the client authenticates.
     newcomer: Option<Newcomer>,
     paused_until: Option<Instant>,
     keeps_buffer_until: Option<Instant>,
@@ -40,7 +39,8 @@ pub(crate) struct Connection<'a, S> {
 }
 
 impl<'a, S: Service> Connection<'a, S> {
-    /// `newcomer` is given back when the client has logged in, which it must by that one's deadline.
+    /// Creates a connection. The client must authenticate by `newcomer`'s deadline, which releases
+    /// it.
     pub(crate) fn new(
         (stream, session): (Stream, Session),
         newcomer: Option<Newcomer>,
@@ -66,7 +66,7 @@ impl<'a, S: Service> Connection<'a, S> {
         connection
     }
 
-    /// Handles, writes and reads until all of that has to wait; then it is ready with the time at which it is to be called again.
+    /// Handles, writes and reads until all would block, then returns the next deadline.
     pub(super) fn poll_work(&mut self, cx: &mut Context<'_>) -> Poll<Result<Instant, CloseReason>> {
         loop {
             ready!(self.poll_frames(cx))?;
@@ -92,7 +92,7 @@ impl<'a, S: Service> Connection<'a, S> {
     /// Handles every complete frame that may be handled now.
     fn poll_frames(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), CloseReason>> {
         while !self.is_held() && self.input.frames.has_next() {
-            // A client that always has another frame ready must not keep a worker to itself.
+            // Yield, so that a busy client cannot monopolize a worker.
             ready!(coop::poll_proceed(cx)).made_progress();
             let Some(frame) = self.input.frames.next()? else { break };
             self.deadlines.frame_ended();
@@ -102,7 +102,7 @@ impl<'a, S: Service> Connection<'a, S> {
         Poll::Ready(Ok(()))
     }
 
-    /// Takes up what handlers have done to the session.
+    /// Applies session changes made by handlers.
     fn follow_session(&mut self) {
         if self.session.is_logged_in() {
             self.input.frames.max_frame_bytes = self.limits.max_frame_bytes;
@@ -115,7 +115,7 @@ impl<'a, S: Service> Connection<'a, S> {
         self.paused_until = until.filter(|until| *until > Instant::now());
     }
 
-    /// No further request is read or handled.
+    /// Stops reading and handling requests.
     pub(super) fn close(&mut self, reason: CloseReason) {
         self.closing.get_or_insert(reason);
         self.input.stop();
@@ -130,13 +130,13 @@ impl<'a, S: Service> Connection<'a, S> {
     fn end(&mut self) -> Option<CloseReason> {
         let replies = &self.replies;
         let is_over = match &self.closing {
-            // What was appended is acknowledged before the end: a producer that is left without an answer must ask again, and a
-            // restarted broker remembers only its last batch. Long polls are cut short.
+            // Acknowledge appended batches before closing: the producer would retry, and a
+            // restarted broker remembers only its last batch. Long polls are cancelled.
             Some(CloseReason::Shutdown) => {
                 !self.session.is_logged_in() || !replies.has_more_than_a_long_poll()
             }
             Some(_) => !replies.has_pending() && replies.output.is_empty(),
-            // A client that has gone will never take what a long poll might still bring. What it sent during a pause is handled.
+            // Drop a disconnected client's long poll, but handle the requests it sent while paused.
             None => {
                 self.is_ended_by_client
                     && !replies.has_more_than_a_long_poll()
@@ -190,7 +190,7 @@ impl<'a, S: Service> Connection<'a, S> {
         Ok([self.paused_until, self.keeps_buffer_until].into_iter().flatten().fold(next, Ord::min))
     }
 
-    /// Writes what the socket takes at once: what was answered before a bad frame still belongs to the client.
+    /// Writes without blocking, so that the client gets the responses preceding a bad frame.
     pub(super) fn finish(&mut self, cx: &mut Context<'_>) {
         let is_written = self.replies.output.poll_write(cx, &mut self.stream);
         if matches!(is_written, Poll::Ready(Ok(()))) && self.stream.as_plain().is_none() {

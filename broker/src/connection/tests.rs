@@ -1,4 +1,4 @@
-//! A connection over real sockets with a service that answers in known ways.
+//! Connection tests over real sockets with a scripted service.
 
 use std::io::Write as _;
 use std::sync::Arc;
@@ -83,12 +83,12 @@ fn limits() -> Limits {
     }
 }
 
-/// A client's end, and the reason with which the server's end closed.
+/// Returns the client socket and a task that yields the server's close reason.
 async fn connect(script: Script) -> (TcpStream, JoinHandle<CloseReason>) {
     connect_with(script, limits(), SecurityProtocol::Plaintext, CancellationToken::new()).await
 }
 
-/// The server's end gives up after a minute, so that no test hangs.
+/// The server side times out after a minute, so that no test hangs.
 async fn connect_with(
     script: Script,
     limits: Limits,
@@ -120,7 +120,7 @@ async fn receive(client: &mut TcpStream) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn replies_leave_in_the_order_of_the_requests() {
+async fn replies_preserve_request_order() {
     let script = Script::default();
     let gate = Arc::clone(&script.gate);
     let (mut client, _server) = connect(script).await;
@@ -162,14 +162,14 @@ async fn a_frame_above_the_limit_closes_the_connection_after_earlier_answers() {
 }
 
 #[tokio::test]
-async fn a_refused_request_closes_the_connection() {
+async fn rejected_request_closes_connection() {
     let (mut client, server) = connect(Script::default()).await;
     send(&mut client, b"!").await;
     assert!(matches!(server.await.expect("task"), CloseReason::NotServed { .. }));
 }
 
 #[tokio::test]
-async fn a_client_that_leaves_during_a_long_poll_is_noticed() {
+async fn detects_disconnect_during_long_poll() {
     let (mut client, server) = connect(Script::default()).await;
     send(&mut client, b"x waits for ever").await;
     drop(client);
@@ -177,7 +177,7 @@ async fn a_client_that_leaves_during_a_long_poll_is_noticed() {
 }
 
 #[tokio::test]
-async fn a_stop_answers_what_waits_for_the_disk_and_cuts_long_polls_short() {
+async fn shutdown_completes_pending_writes_and_cancels_long_polls() {
     let script = Script::default();
     let gate = Arc::clone(&script.gate);
     let shutdown = CancellationToken::new();
@@ -186,8 +186,8 @@ async fn a_stop_answers_what_waits_for_the_disk_and_cuts_long_polls_short() {
     send(&mut client, b"later").await;
     send(&mut client, b"now").await;
     send(&mut client, b"x waits for ever").await;
-    // All three have been handled when the reply behind the first one is ready; nothing shows that from outside but
-    // time, so the gate is opened only after the stop.
+    // There is no signal that all three requests were handled, so open the gate only after the
+    // shutdown.
     tokio::task::yield_now().await;
     tokio::time::sleep(Duration::from_millis(50)).await;
     shutdown.cancel();

@@ -23,7 +23,7 @@ pub(super) struct Call<'a> {
 }
 
 impl<'a> Call<'a> {
-    /// Reads a frame up to the message.
+    /// Decodes the request header.
     pub(super) fn read(
         broker: &'a Arc<Broker>,
         identity: &'a Arc<Identity>,
@@ -65,7 +65,8 @@ impl<'a> Call<'a> {
         })
     }
 
-    /// Applies a rule, and runs a handler that may wait on what it allows. The requests behind it on the connection wait for it, as in Kafka.
+    /// Authorizes the request and runs an async handler. As in Kafka, later requests on the
+    /// connection wait.
     pub(super) fn run<R, H, F>(mut self, rule: Rule<R>, handler: H) -> Result<Reply, CloseReason>
     where
         R: Request,
@@ -96,7 +97,7 @@ impl<'a> Call<'a> {
         })))
     }
 
-    /// Applies a rule, and runs a handler of the hot path, which is given the results of the topics that the rule has refused.
+    /// Authorizes the request and runs a hot path handler, passing it the results of denied topics.
     pub(super) fn run_hot<R: Request, T>(
         mut self,
         rule: impl FnOnce(&Access<'_>, &mut R) -> Vec<T>,

@@ -1,4 +1,4 @@
-//! Envelope (KIP-590): a client's request that another broker passes on to the active controller.
+//! Envelope (KIP-590): a client request forwarded to the active controller.
 
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
-//! From a frame to the handler of its API, and back to a frame.
+//! Routes request frames to handlers and encodes their responses.
 //!
 //! * [`table`]: the APIs that are served.
-//! * [`call`]: one request on its way to its handler.
+//! * [`call`]: a request being dispatched.
 
 mod call;
 mod envelope;
@@ -65,8 +65,8 @@ impl Gate for Broker {
     }
 }
 
-/// A frame from a connection. Clients wait until this broker has begun to serve, and what changes metadata is passed on
-/// when another node is the active controller.
+/// Dispatches a frame. Client requests wait until the broker is serving, and metadata changes are
+/// forwarded to the active controller.
 fn receive(
     broker: &Arc<Broker>,
     session: &mut Session,
@@ -107,7 +107,7 @@ fn receive(
     })))
 }
 
-/// Answers a frame by this node's handlers, whoever is the active controller.
+/// Handles a frame locally, without forwarding.
 async fn answer_frame_here(
     broker: &Arc<Broker>,
     identity: &Arc<Identity>,
@@ -126,7 +126,7 @@ async fn answer_frame_here(
     }
 }
 
-/// Answers a request that another broker passed on; gives the response without its length.
+/// Handles a forwarded request and returns the response without its length prefix.
 async fn answer_forwarded(
     broker: &Arc<Broker>,
     identity: &Arc<Identity>,
@@ -136,7 +136,7 @@ async fn answer_forwarded(
     if !call.api()?.is_forwarded() {
         return Err(call.not_served());
     }
-    // The sender asks again. A wait here would hold up all that it forwards.
+    // The sender retries. Waiting here would block all its forwarded requests.
     if call.api()?.needs_rights() && !broker.authorization.can_decide(identity) {
         return Err(CloseReason::AclsNotKnown);
     }

@@ -1,5 +1,5 @@
-//! The table of APIs: what this node serves, to whom, with which rights, and by which handler. Routing, forwarding, authorization and
-//! ApiVersions read it.
+//! The API table: each API's audience, permissions and handler. Used by routing, forwarding,
+//! authorization and ApiVersions.
 
 use protocol::messages::ApiVersionsRequest;
 use protocol::{ApiKey, frame};
@@ -14,17 +14,16 @@ use crate::session::{CloseReason, Identity};
 
 /// Brokers offer it to clients.
 const CLIENTS: u8 = 1;
-/// A node that is a controller alone offers it to tools (KIP-919: `--bootstrap-controller`).
+/// Dedicated controllers offer it to tools (KIP-919: `--bootstrap-controller`).
 const TOOLS: u8 = 2;
-/// Nodes ask each other, also while this one does not serve clients yet.
+/// Used between nodes, even before this one serves clients.
 const NODES: u8 = 4;
-/// Only the active controller can answer: other nodes pass it on.
+/// Forwarded to the active controller.
 const CONTROLLER: u8 = 8;
 
-/// Brokers ask each other while they serve clients.
+/// Used between brokers once they serve clients.
 const BROKERS: u8 = 0;
 
-/// One API that is served.
 #[derive(Debug)]
 pub(super) struct Api {
     pub(super) key: ApiKey,
@@ -39,12 +38,12 @@ impl Api {
         TABLE.iter().find(|api| api.key == key)
     }
 
-    /// What ApiVersions lists, on a broker or on a node that is a controller alone.
+    /// Returns the APIs that ApiVersions lists on a broker or a dedicated controller.
     pub(super) fn offered(by_broker: bool) -> impl Iterator<Item = &'static Api> {
         TABLE.iter().filter(move |api| api.has(if by_broker { CLIENTS } else { TOOLS }))
     }
 
-    /// Whether the listener by which a client has come serves it.
+    /// Returns whether the client's listener serves this API.
     pub(super) fn is_served_to(&self, broker: &Broker, identity: &Identity) -> bool {
         if self.has(NODES) && !self.has(CLIENTS) {
             return broker.listeners.serves_quorum(&identity.listener);
@@ -60,7 +59,7 @@ impl Api {
         self.has(CONTROLLER)
     }
 
-    /// False where its rule is `anybody`.
+    /// Returns whether the API requires authorization.
     pub(super) fn needs_rights(&self) -> bool {
         self.needs_rights
     }
@@ -69,7 +68,6 @@ impl Api {
         (self.handler)(call)
     }
 
-    /// Whether one of these flags is set.
     fn has(&self, flags: u8) -> bool {
         self.flags & flags != 0
     }
@@ -77,12 +75,14 @@ impl Api {
 
 /// Rows `API, flags, (rule), (handler)`.
 ///
-/// A rule is `anybody`; or `cluster` and the operation on the cluster that a [`rules::ClusterRequest`] needs; or a function of [`rules`].
+/// A rule is `anybody`; or `cluster` and the operation on the cluster that a
+/// [`rules::ClusterRequest`] needs; or a function of [`rules`].
 ///
-/// A handler is one of [`api`]: after `async` one that may wait, after `hot` one that returns a [`Reply`]. Only where the rule is
-/// `anybody` may it be a function on the call itself.
+/// A handler is a function in [`api`], marked `async` if it may wait or `hot` if it returns a
+/// [`Reply`]. Only an API without authorization may use a function on the call itself.
 ///
-/// A handler with a list of services receives those fields of [`Broker`]; one without receives the broker.
+/// A handler with a list of services receives those fields of [`Broker`]; one without receives the
+/// broker.
 macro_rules! table {
     (@needs anybody) => { false };
     (@needs $($rule:tt)+) => { true };
@@ -192,7 +192,7 @@ const TABLE: &[Api] = table! {
     Envelope, NODES, (cluster ClusterAction), (async envelope::handle);
 };
 
-/// KIP-511: a version that we do not know is answered in version 0, with the versions that we do know.
+/// Answers an unsupported version in version 0, listing the supported versions (KIP-511).
 fn api_versions(mut call: Call<'_>) -> Result<Reply, CloseReason> {
     let request = match call.decode::<ApiVersionsRequest>() {
         Ok(request) => Some(request),
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn only_logins_and_the_owners_of_tokens_need_no_right() {
+    fn only_login_and_token_owner_apis_skip_authorization() {
         let open = [
             ApiKey::ApiVersions,
             ApiKey::SaslHandshake,
@@ -235,9 +235,9 @@ mod tests {
         }
     }
 
-    /// It answers for another node, which must have offered it.
+    /// A forwarding node must itself advertise the API.
     #[test]
-    fn what_is_passed_on_is_offered_to_clients() {
+    fn forwarded_apis_are_offered_to_clients() {
         assert!(TABLE.iter().all(|api| !api.is_forwarded() || api.has(CLIENTS)));
     }
 }

@@ -1,4 +1,4 @@
-//! All sessions of a broker, and which one a request belongs to.
+//! The broker's fetch session cache.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -12,7 +12,6 @@ use super::entries::State;
 use super::{FIRST_EPOCH, following};
 use crate::partition::{Reader, SessionNews};
 
-/// All sessions of this broker.
 #[derive(Debug, Default)]
 pub(crate) struct Sessions {
     sessions: Mutex<HashMap<i32, Arc<Session>>>,
@@ -22,7 +21,7 @@ pub(crate) struct Sessions {
 #[derive(Debug)]
 pub(crate) struct Session {
     pub(crate) id: i32,
-    /// Who fetches, and as what it was registered then; the time is that of the last fetch.
+    /// The follower, its registration at session start and its last fetch time.
     reader: Mutex<Reader>,
     pub(crate) news: Arc<SessionNews>,
     pub(crate) state: Mutex<State>,
@@ -51,8 +50,7 @@ fn last_fetch_ms(reader: &Reader) -> i64 {
     }
 }
 
-/// Forgets the session that a follower leaves for another one. A fetch that waits in it is answered: the next ones on its connection
-/// would have to wait as long.
+/// Removes a superseded session and completes its waiting fetch, which would block the connection.
 fn replace(sessions: &mut HashMap<i32, Arc<Session>>, id: i32, reader: &Reader) {
     // The id may be from before a restart of this broker, and another follower's by now.
     let is_own = |session: &Arc<Session>| follower(&session.reader.lock()) == follower(reader);
@@ -63,12 +61,12 @@ fn replace(sessions: &mut HashMap<i32, Arc<Session>>, id: i32, reader: &Reader) 
     }
 }
 
-/// Only followers have sessions, and each needs its own: with fewer slots they would take them from each other for ever.
+/// Minimum cache size. Every follower needs a session, or they would evict each other indefinitely.
 const MIN_SLOTS: usize = 1_000;
 
 impl Sessions {
-    /// The session of a request, counted on. No more than `slots` are kept (`max.incremental.fetch.session.cache.slots`), but
-    /// [`MIN_SLOTS`] in any case; who is longest without a fetch goes first.
+    /// Looks up a request's session and advances its epoch. The LRU cache holds `slots`
+    /// (`max.incremental.fetch.session.cache.slots`), but at least [`MIN_SLOTS`].
     pub(crate) fn of(
         &self,
         request: &FetchRequest,
@@ -109,7 +107,7 @@ impl Sessions {
                 sessions.remove(&id);
             }
         }
-        // Ids are positive; the map is small against their number.
+        // Ids are positive, and collisions are rare because the map is small.
         let next = |last: i32| Some(following(last));
         let last = self.last_id.fetch_update(Ordering::AcqRel, Ordering::Acquire, next);
         let session = Arc::new(Session {

@@ -1,4 +1,4 @@
-//! What a session knows of its partitions.
+//! A fetch session's per-partition state.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -9,7 +9,6 @@ use protocol::{ErrorCode, Uuid};
 use super::{FIRST_EPOCH, following};
 use crate::partition::{Partition, Reader, SessionNews, Watched, part};
 
-/// A partition's name.
 pub(crate) type Key = (Uuid, i32);
 
 #[derive(Debug)]
@@ -18,22 +17,21 @@ pub(crate) struct State {
     pub(crate) entries: HashMap<u32, Entry>,
     pub(crate) slots: HashMap<Key, u32>,
     next_slot: u32,
-    /// Looked at without room for their records: first in line at the next fetch.
+    /// Slots skipped because the response was full. The next fetch reads them first.
     pub(crate) left: Vec<u32>,
 }
 
-/// A partition that is fetched.
 #[derive(Debug)]
 pub(crate) struct Entry {
     pub(crate) topic_id: Uuid,
     pub(crate) partition: Arc<Partition>,
     pub(crate) watched: Arc<Watched>,
     pub(crate) wanted: FetchPartition,
-    /// High watermark and log start that the follower was told last.
+    /// The high watermark and log start offset last sent.
     pub(crate) told: Option<(i64, i64)>,
-    /// It is in the list of the fetch that is being answered.
+    /// Whether the entry is in the current fetch's list.
     pub(crate) listed: bool,
-    /// What `wanted` says of the follower's replica has been taken as its state.
+    /// Whether `wanted` has been applied to the follower state.
     noted: bool,
 }
 
@@ -54,8 +52,8 @@ impl State {
         }
     }
 
-    /// The follower fetches this partition so from now on. Gives its slot, unless it is in the fetch already. `noted`: what this says
-    /// of the follower's replica has been taken as its state.
+    /// Adds or updates a partition and returns its slot, unless already listed. `noted` is whether
+    /// the follower state has been updated.
     pub(crate) fn want(
         &mut self,
         key: Key,
@@ -64,7 +62,7 @@ impl State {
         news: &Arc<SessionNews>,
         noted: bool,
     ) -> Option<u32> {
-        // A replica that left this node and came back is another one.
+        // A replica that was removed and re-added is a different instance.
         let stale = |slot: &u32| {
             self.entries.get(slot).is_some_and(|e| !Arc::ptr_eq(&e.partition, partition))
         };
@@ -84,8 +82,8 @@ impl State {
         (!std::mem::replace(&mut entry.listed, true)).then_some(slot)
     }
 
-    /// Takes as the state of the follower's replicas what is still as the request that began the session had it. Returns whether one
-    /// may join the ISR, and what the follower must not fetch any more.
+    /// Applies the follower state deferred from the initial full fetch. Returns whether a replica
+    /// may join the ISR, and the rejected partitions.
     pub(crate) fn note_begun(&mut self, reader: Reader) -> (bool, Vec<(Key, ErrorCode)>) {
         let (mut may_join, mut refused) = (false, Vec::new());
         for entry in self.entries.values_mut() {
@@ -102,7 +100,7 @@ impl State {
         (may_join, refused)
     }
 
-    /// Adds what has news to the list of a fetch.
+    /// Adds changed slots to a fetch's list.
     pub(crate) fn list(&mut self, slots: impl IntoIterator<Item = u32>, list: &mut Vec<u32>) {
         for slot in slots {
             if let Some(entry) = self.entries.get_mut(&slot)

@@ -1,12 +1,12 @@
-//! Which partitions of `__consumer_offsets` this broker leads, and what their groups decide.
+//! Runs a coordinator for each `__consumer_offsets` partition that this broker leads.
 //!
-//! Follows the cluster's metadata: which partitions are led here, which topics there are.
+//! Applies metadata changes to the group coordinator.
 //!
-//! Reads the groups and offsets of a partition that this broker leads since now.
+//! Loads groups and offsets when this broker becomes a partition's leader.
 //!
 //! Wakes groups when their deadlines come.
 //!
-//! Writes what groups decide, and waits until it is committed.
+//! Appends group records and waits for their commit.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
@@ -37,7 +37,7 @@ use crate::internal_topics::slots::{self, Slots};
 use crate::metrics::Metrics;
 use crate::partition::Verification;
 
-/// The groups of one partition, and who waits for their answers.
+/// One partition's groups and their pending requests.
 pub(super) type Coordinator = groups::Coordinator<oneshot::Sender<Answer>>;
 pub(super) type Slot = slots::Slot<Coordinator>;
 pub(super) type SlotState = slots::SlotState<Coordinator>;
@@ -53,9 +53,9 @@ pub(super) struct Inner {
     pub(super) settings: GroupSettings,
     offsets_retention_ms: i64,
     sweep_interval_ms: u64,
-    /// `offsets.commit.timeout.ms`: so long whoever asked for a write waits for it.
+    /// `offsets.commit.timeout.ms`: how long a request waits for its write.
     pub(super) commit_timeout: Duration,
-    /// `offsets.load.buffer.size`: so much of a partition is read at once.
+    /// `offsets.load.buffer.size`: bytes per read while loading.
     pub(super) load_bytes: usize,
     /// `offsets.topic.compression.codec`.
     pub(super) codec: Compression,
@@ -75,7 +75,7 @@ pub(super) struct Inner {
 }
 
 impl GroupCoordinator {
-    /// A coordinator over the partitions that the image gives to this broker, now and later. It does nothing before
+    /// Creates a coordinator for the partitions this broker leads. Idle until
     /// [`GroupCoordinator::start`].
     pub(crate) fn new(
         node_id: i32,
@@ -113,7 +113,7 @@ impl GroupCoordinator {
         Self { inner: Arc::new(inner) }
     }
 
-    /// Begins to load groups and to wake them in time. Call it within the runtime.
+    /// Starts loading groups and running timers. Must be called within the runtime.
     pub(crate) fn start(&self) {
         let inner = &self.inner;
         inner.follow(&inner.image());
@@ -122,7 +122,7 @@ impl GroupCoordinator {
         inner.spawn(Arc::clone(inner).sweep_forever());
     }
 
-    /// Whether no partition is being read for the first time.
+    /// Returns whether every partition has finished its first load attempt.
     pub(crate) fn is_loaded(&self) -> bool {
         self.inner.slots.are_loaded()
     }
@@ -147,8 +147,8 @@ impl Replayed for Groups {
     }
 }
 
-/// Deadlines of groups, the earliest first. A deadline that has moved away stays in the queue and wakes for nothing:
-/// heartbeats move deadlines all the time, and then nothing has to be done here.
+/// A queue of group deadlines. Postponed ones stay queued and fire spuriously, so heartbeats need
+/// not update the queue.
 #[derive(Debug, Default)]
 pub(super) struct Timer {
     queue: Mutex<BinaryHeap<Reverse<Due>>>,
@@ -195,7 +195,7 @@ impl Timer {
         }
     }
 
-    /// The next that is due, or how long until one is.
+    /// Returns the next expired entry, or the time until one is due.
     fn next(&self, now_ms: u64) -> Result<Due, Option<Duration>> {
         let mut queue = self.queue.lock();
         match queue.peek() {
@@ -208,7 +208,7 @@ impl Timer {
     }
 }
 
-/// How long after a disk error it is asked again whether the records are committed.
+/// Delay before rechecking the commit after a disk error.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 
 impl Inner {
@@ -234,15 +234,17 @@ impl Inner {
     /// The slot of a group's partition.
     ///
     /// # Errors
-    /// COORDINATOR_NOT_AVAILABLE before there is a topic for offsets, NOT_COORDINATOR when another broker leads.
+    /// COORDINATOR_NOT_AVAILABLE before there is a topic for offsets, NOT_COORDINATOR when another
+    /// broker leads.
     pub(super) fn slot(self: &Arc<Self>, group_id: &str) -> Result<Arc<Slot>, ErrorCode> {
         let image = self.image();
-        // The task that follows images may be a moment late, and the client that made the topic is here already.
+        // The client that created the topic may arrive before the background task applies the
+        // image.
         self.follow(&image);
         self.slots.of(&image, group_id)
     }
 
-    /// Does something with the coordinator of a group.
+    /// Runs a closure on a group's coordinator.
     ///
     /// # Errors
     /// As [`Inner::slot`]; COORDINATOR_LOAD_IN_PROGRESS.
@@ -255,7 +257,7 @@ impl Inner {
         slot.with(|coordinator| act(&slot, coordinator))
     }
 
-    /// Looks at the coordinator of a group, also when nothing in it can be changed: `true` then.
+    /// Reads a group's coordinator, passing `true` if it is read-only.
     ///
     /// # Errors
     /// As [`Inner::with_coordinator`].
@@ -273,7 +275,7 @@ impl Inner {
         }
     }
 
-    /// Does something with every partition whose groups can be changed.
+    /// Runs a closure on every writable partition.
     pub(super) fn on_every_slot(
         self: &Arc<Self>,
         mut act: impl FnMut(&Arc<Self>, &Arc<Slot>, &mut Coordinator),
@@ -285,8 +287,8 @@ impl Inner {
         }
     }
 
-    /// Carries out what a coordinator wants, and what follows from that. Under the slot's lock. Gives why the first append was refused
-    /// that was; whoever waits for it has been answered.
+    /// Executes a coordinator's outputs and any follow-ups, under the slot lock. Returns the first
+    /// append error, whose waiter has already been notified.
     pub(super) fn carry_out(
         self: &Arc<Self>,
         slot: &Arc<Slot>,
@@ -301,17 +303,18 @@ impl Inner {
                     refused = refused.or(base_offset.err());
                     outputs.extend(coordinator.appended(&write, base_offset, self.now()));
                 }
-                // A client that has gone does not want its answer.
+                // The client may have disconnected.
                 Output::Answer(who, answer) => drop(who.send(answer)),
                 Output::WakeAt(group_id, at_ms) => self.timer.add(slot, group_id, at_ms),
-                // Only a heartbeat asks for it, and has begun it: the answer depends on what its member may see.
+                // The heartbeat handler has started this, since matches depend on the member's
+                // permissions.
                 Output::Match(..) => {}
             }
         }
         refused
     }
 
-    /// Writes tombstones that nobody waits for. Those that cannot be written are found again by the next sweep.
+    /// Appends tombstones without a response. The next sweep retries failures.
     pub(super) fn forget(
         self: &Arc<Self>,
         slot: &Arc<Slot>,
@@ -340,7 +343,8 @@ impl Inner {
             self.on_every_slot(|inner, slot, coordinator| {
                 let tombstones = coordinator.expired(now, retention_ms);
                 inner.forget(slot, coordinator, tombstones);
-                // The metadata is read under the slot's lock: whoever took one of its commits knew the topic by then.
+                // Read the image under the slot lock, so that it is no older than that of any
+                // accepted commit.
                 let image = inner.image();
                 let exists = |id: &Uuid| image.topic_by_id(id).is_some();
                 let tombstones = coordinator.of_missing(exists);
@@ -357,8 +361,8 @@ impl Inner {
         }
     }
 
-    /// Takes over partitions that this broker leads now, gives up others, informs groups of other topics and configs, forgets offsets of
-    /// deleted topics. Does not block on the disk.
+    /// Applies leadership, topic and config changes, and removes offsets of deleted topics. Does
+    /// not block on disk.
     pub(super) fn follow(self: &Arc<Self>, image: &Arc<MetadataImage>) {
         let mut last = self.last_image.lock();
         if last.offset() >= image.offset() {
@@ -372,7 +376,7 @@ impl Inner {
             }
         }
         if must_inform {
-            // Before anybody else goes on: whoever has created a topic finds it known.
+            // Update synchronously, so that a client sees a topic it has just created.
             self.on_every_slot(|inner, _, coordinator| inner.known.inform(coordinator));
         }
         let deleted: Vec<(Str, Uuid)> = changes
@@ -390,7 +394,7 @@ impl Inner {
         }
     }
 
-    /// Loads a partition's groups, however long it takes.
+    /// Loads a partition's groups, retrying indefinitely.
     pub(super) async fn load(self: Arc<Self>, slot: Arc<Slot>) {
         let mut retries = Retries::default();
         while let Err(error) = self.try_to_load(&slot).await {
@@ -404,7 +408,7 @@ impl Inner {
         let meanwhile = self.show_committed(slot);
         load::wait_until_committed(&*self.log, slot.led, self.commit_timeout, meanwhile).await?;
         let replay = self.read(slot).await?;
-        // Without the lock: requests for these groups wait for it.
+        // Build it outside the lock, which would block requests.
         let (mut coordinator, outputs) = self.coordinator(replay);
         let mut state = slot.state.lock();
         if matches!(*state, SlotState::Gone) {
@@ -416,7 +420,7 @@ impl Inner {
         Ok(())
     }
 
-    /// Too few replicas are in sync to commit the end of the log. What lies before it can be shown: it will not be lost.
+    /// Serves the committed prefix read-only while the ISR is too small to commit the tail.
     async fn show_committed(&self, slot: &Slot) -> Result<(), LoadError> {
         let replay = self.read(slot).await?;
         tracing::warn!(
@@ -424,7 +428,7 @@ impl Inner {
             "too few replicas are in sync to commit the previous leader's records; offsets are \
              read-only until then"
         );
-        // Nothing of it changes before all is committed, so no deadline counts.
+        // The state is read-only, so timers are not needed.
         let (coordinator, _) = self.coordinator(replay);
         let mut state = slot.state.lock();
         if !matches!(*state, SlotState::Gone) {
@@ -439,8 +443,8 @@ impl Inner {
         Coordinator::with_configs(shard, self.settings.clone(), configs, topics)
     }
 
-    /// All records. Markers of transactions go on being appended: they count when they are committed, and whoever writes them reports
-    /// that then.
+    /// Reads all records. Markers may be appended concurrently, and their writers report them once
+    /// committed.
     async fn read(&self, slot: &Slot) -> Result<Replay, LoadError> {
         let committed_end = self.log.committed_end(slot.led).map_err(LoadError::Partition)?;
         let groups = Groups { replay: Replay::default(), committed_end };
@@ -476,12 +480,11 @@ impl Inner {
         self.carry_out(&slot, coordinator, outputs);
     }
 
-    /// Appends records as one batch; gives the offset of the first. What belongs to a transaction that does not run in the partition yet
-    /// must have been verified. The coordinator hears of them once more: when they are committed,
-    /// or cannot be for now, or `offsets.commit.timeout.ms` is over.
+    /// Appends a batch and returns its base offset. A transaction's first batch must be verified.
+    /// The coordinator is notified on commit, failure or `offsets.commit.timeout.ms`.
     ///
     /// # Errors
-    /// In the codes that group APIs use; nothing was appended then.
+    /// A group API error code if nothing was appended.
     pub(super) fn append(
         self: &Arc<Self>,
         slot: &Arc<Slot>,
@@ -508,7 +511,7 @@ impl Inner {
         let end_offset = appended.base_offset + write.records.len() as i64;
         let (inner, slot, mut committed) = (Arc::clone(self), Arc::clone(slot), appended.committed);
         let write = write.id;
-        // In a task of its own: what is in the log must come into memory even if the client goes away.
+        // Spawn a task, so that appended records are applied even if the client disconnects.
         self.spawn(async move {
             let waited = tokio::time::timeout(inner.commit_timeout, &mut committed).await.ok();
             let result = waited.unwrap_or(Err(ErrorCode::REQUEST_TIMED_OUT));
@@ -543,14 +546,14 @@ impl Inner {
         self.carry_out(slot, coordinator, outputs);
     }
 
-    /// Takes note of records that are committed after the wait for them has ended.
+    /// Applies records that are committed after their wait has ended.
     fn note_committed(&self, slot: &Slot, end_offset: i64) {
         if let SlotState::Ready(coordinator) = &mut *slot.state.lock() {
             coordinator.committed(end_offset, self.now());
         }
     }
 
-    /// Asks until everything in the log is committed; `false`: somebody else leads it.
+    /// Retries until the whole log is committed. Returns `false` if leadership is lost.
     async fn is_committed_late(&self, slot: &Slot, mut result: Result<(), ErrorCode>) -> bool {
         while result.is_err() {
             tokio::time::sleep(ASK_AGAIN).await;

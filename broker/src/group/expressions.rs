@@ -1,7 +1,7 @@
-//! Regular expressions by which members of consumer groups subscribe to topics.
+//! Regex subscriptions of consumer groups.
 //!
-//! They are read and matched on threads beside those that serve requests, as many at once as `group.coordinator.background.threads`
-//! says, and each expression of a group for itself: groups with many do not keep others waiting.
+//! Expressions are compiled and matched on up to `group.coordinator.background.threads` background
+//! threads. Each is scheduled separately, so a group with many cannot starve others.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,16 +13,16 @@ use tokio::sync::Semaphore;
 
 use super::coordinator::{Inner, Slot, SlotState};
 
-/// Bytes that an expression may take when it is compiled: bounds the work of compiling and matching it.
+/// Maximum compiled size of an expression, which bounds compile and match time.
 const MAX_COMPILED_BYTES: usize = 4 * 1024 * 1024;
 
-/// So many expressions are looked at at once.
+/// Limits how many expressions are processed concurrently.
 #[derive(Debug)]
 pub(super) struct Expressions {
     threads: Semaphore,
 }
 
-/// It cannot be read, or takes too much room.
+/// An expression is malformed or too large.
 #[derive(Debug, thiserror::Error)]
 #[error("SubscribedTopicRegex `{expression}` is not a valid regular expression: {why}.")]
 pub(super) struct InvalidExpression {
@@ -35,7 +35,7 @@ impl Expressions {
         Self { threads: Semaphore::new(threads.clamp(1, Semaphore::MAX_PERMITS)) }
     }
 
-    /// Does something with an expression on a thread of its own; `None`: the broker stops.
+    /// Runs a closure on a background thread. Returns `None` during shutdown.
     async fn with<R: Send + 'static>(
         &self,
         expression: &Str,
@@ -46,21 +46,21 @@ impl Expressions {
         tokio::task::spawn_blocking(move || act(&expression)).await.ok()
     }
 
-    /// Whether an expression can be subscribed by.
+    /// Validates a subscription regex.
     ///
     /// # Errors
-    /// It cannot.
+    /// If it is malformed or too large.
     pub(super) async fn check(&self, expression: &Str) -> Result<(), InvalidExpression> {
         self.with(expression, |text| compile(text).map(drop)).await.unwrap_or(Ok(()))
     }
 }
 
-/// The expression for whole names.
+/// Compiles the expression, anchored to match whole names.
 fn compile(text: &str) -> Result<Regex, InvalidExpression> {
     let invalid = |error: regex::Error| {
         let why = match error {
             regex::Error::CompiledTooBig(_) => "it takes too much memory".to_owned(),
-            // The last line says it; those before show the place.
+            // The last line has the reason. Earlier ones show the position.
             other => {
                 let text = other.to_string();
                 let last = text.lines().last().unwrap_or_default();
@@ -72,12 +72,13 @@ fn compile(text: &str) -> Result<Regex, InvalidExpression> {
     let build = |text: &str| {
         RegexBuilder::new(text).size_limit(MAX_COMPILED_BYTES).build().map_err(invalid)
     };
-    // It must be one by itself: `a)(b` is none.
+    // Validate it unwrapped first, or `a)(b` would pass.
     build(text)?;
     build(&format!(r"\A(?:{text})\z"))
 }
 
-/// The names of the topics that an expression matches. One that a broker of another kind took and that is none here matches nothing.
+/// Returns the matching topics. An expression accepted by another implementation but invalid here
+/// matches nothing.
 fn topics(image: &MetadataImage, text: &str) -> BTreeSet<Str> {
     match compile(text) {
         Ok(regex) => {
@@ -92,7 +93,7 @@ fn topics(image: &MetadataImage, text: &str) -> BTreeSet<Str> {
 }
 
 impl Inner {
-    /// Finds out which topics the expressions of a group match, and reports that to its coordinator.
+    /// Resolves a group's expressions and reports the result to its coordinator.
     pub(super) fn find_matches(
         self: &Arc<Self>,
         slot: &Arc<Slot>,
@@ -111,7 +112,7 @@ impl Inner {
                     topics(&image, text).into_iter().filter(|name| is_visible(name)).collect()
                 });
                 let Some(topics) = looked.await else {
-                    // Without an answer the coordinator asks again.
+                    // The coordinator retries after an empty result.
                     found.clear();
                     break;
                 };
@@ -157,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn expressions_that_are_none_or_cost_too_much_are_refused() {
+    fn rejects_invalid_or_oversized_expressions() {
         for text in ["(", "a)(b", "[", "(a)\\1", "(((a{1000}){1000}){1000})"] {
             let error = compile(text).unwrap_err().to_string();
             assert!(error.contains(text) && !error.contains('\n'), "{error}");

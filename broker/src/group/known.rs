@@ -1,4 +1,4 @@
-//! What groups know of the cluster: its topics, and their configs.
+//! The topic metadata and configs that groups use.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use super::coordinator::Coordinator;
 use super::settings;
 use crate::config::Configs;
 
-/// The newest that was seen; every coordinator has it, or gets it soon.
+/// The latest topics and configs, which are propagated to every coordinator.
 #[derive(Debug)]
 pub(super) struct Known {
     newest: RwLock<Newest>,
@@ -25,10 +25,8 @@ struct Newest {
     configs: Settings,
 }
 
-/// Of consumer groups, and of streams groups.
 type Settings = (Arc<ConsumerConfigs>, Arc<StreamsConfigs>);
 
-/// The topics of an image.
 #[derive(Debug, Default)]
 pub(super) struct ImageTopics {
     pub(super) image: Arc<MetadataImage>,
@@ -52,7 +50,7 @@ impl Known {
         self.newest.read().configs.clone()
     }
 
-    /// Takes note of the next image, with its changes since the one before. Returns whether coordinators must be informed.
+    /// Applies an image and its changes. Returns whether coordinators must be updated.
     pub(super) fn follow(
         &self,
         image: &Arc<MetadataImage>,
@@ -76,7 +74,7 @@ impl Known {
         has_new_topics || has_new_configs
     }
 
-    /// Gives a coordinator the newest. Call it under the lock of its slot: then none keeps something older.
+    /// Updates a coordinator. Call this under its slot lock, so that none keeps stale state.
     pub(super) fn inform(&self, coordinator: &mut Coordinator) {
         let newest = self.newest.read().clone();
         coordinator.set_topics(newest.topics);
@@ -90,7 +88,7 @@ fn settings_of(configs: &Configs, image: &MetadataImage) -> Settings {
     (Arc::new(settings::consumers(configs, image)), Arc::new(settings::streams(configs, image)))
 }
 
-/// Whether it is the same topic, with as many partitions.
+/// Returns whether the topic id and partition count are unchanged.
 fn is_same(&(before, now): &TopicChange<'_>) -> bool {
     before.zip(now).is_some_and(|(before, now)| before.partitions.len() == now.partitions.len())
 }

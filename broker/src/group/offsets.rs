@@ -1,6 +1,6 @@
-//! Committed offsets: written, read and forgotten.
+//! Offset commits, fetches and deletions.
 //!
-//! Offsets that are committed within transactions, and the ends of these.
+//! Transactional offset commits and their completion.
 
 use std::collections::HashSet;
 
@@ -23,7 +23,7 @@ pub(crate) struct FetchedOffset {
 }
 
 impl FetchedOffset {
-    /// No offset, and why there is none.
+    /// Creates a result with an error code and no offset.
     pub(crate) fn none(partition: i32, error: ErrorCode) -> Self {
         Self { partition, offset: -1, leader_epoch: -1, metadata: Str::EMPTY, error }
     }
@@ -42,14 +42,15 @@ impl FetchedOffset {
     }
 }
 
-/// Begins the verification of a transaction; `None`: it runs in the partition already.
+/// Starts verifying a transaction. Returns `None` if it is already open in the partition.
 pub(crate) type Begin<'a> = dyn Fn() -> Result<Option<Verification>, ErrorCode> + Send + Sync + 'a;
 
 impl GroupCoordinator {
-    /// Commits offsets; returns when they are durable, or when `offsets.commit.timeout.ms` is over: then they may be committed yet.
+    /// Commits offsets and waits up to `offsets.commit.timeout.ms`. A timed-out write may still be
+    /// committed.
     ///
     /// # Errors
-    /// None of them is known to be committed.
+    /// If the commit is rejected or its outcome is unknown.
     pub(crate) async fn commit(
         &self,
         committer: &Committer,
@@ -61,10 +62,10 @@ impl GroupCoordinator {
         written(asked.await?)
     }
 
-    /// Whether the sender of an OffsetFetch may read a group's offsets, by the member id and epoch that it gives.
+    /// Validates the member id and epoch of an OffsetFetch.
     ///
     /// # Errors
-    /// It is no member in this epoch, or this broker cannot say.
+    /// If the member or epoch is invalid, or this broker cannot serve the group.
     pub(crate) fn check_fetch(
         &self,
         group_id: &str,
@@ -72,19 +73,19 @@ impl GroupCoordinator {
     ) -> Result<(), ErrorCode> {
         self.inner.read_coordinator(group_id, |coordinator, read_only| {
             match coordinator.check_fetch(group_id, member_id, epoch) {
-                // It may have joined, or come further, with what is not known to be committed yet.
+                // The member's join or epoch bump may be in the uncommitted tail.
                 Err(_) if read_only => Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS),
                 checked => checked,
             }
         })?
     }
 
-    /// Committed offsets of the partitions asked for, or all of them. A group that does not exist has none, nor has a topic that was
-    /// made anew after it was deleted: what was committed before counts for the records of before. `require_stable`: instead of an offset
-    /// that a running transaction may replace there is UNSTABLE_OFFSET_COMMIT.
+    /// Returns the requested offsets, or all of them. Unknown groups and recreated topics have
+    /// none. With `require_stable`, an offset with a pending transactional update returns
+    /// UNSTABLE_OFFSET_COMMIT.
     ///
     /// # Errors
-    /// This broker cannot say.
+    /// If this broker cannot serve the group.
     pub(crate) fn fetch(
         &self,
         group_id: &Str,
@@ -141,10 +142,10 @@ impl GroupCoordinator {
         })?
     }
 
-    /// Forgets committed offsets; one code for each partition. Returns when that is durable.
+    /// Durably deletes committed offsets. Returns one error code per partition.
     ///
     /// # Errors
-    /// None is known to be forgotten.
+    /// If the deletion is rejected or its outcome is unknown.
     pub(crate) async fn delete_offsets(
         &self,
         group_id: &Str,
@@ -164,20 +165,20 @@ impl GroupCoordinator {
     /// Deletes a group with its offsets; returns when that is durable.
     ///
     /// # Errors
-    /// GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP, or this broker cannot say.
+    /// GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP, or if this broker cannot serve the group.
     pub(crate) async fn delete(&self, group_id: &Str) -> Result<(), ErrorCode> {
         written(self.ask(group_id, |coordinator, who, _| coordinator.delete(group_id, who)).await?)
     }
 
-    /// Commits offsets within the transaction of a producer; returns when they are durable, or when `offsets.commit.timeout.ms` is over.
-    /// They count when the transaction is committed.
+    /// Writes offsets in a transaction and waits up to `offsets.commit.timeout.ms`. They take
+    /// effect when the transaction commits.
     ///
-    /// `verify` asks the coordinator of the transaction whether this partition of `__consumer_offsets` takes part in it, if the
-    /// function that it gets says so, which begins the verification.
-    /// `is_epoch_raised`: the producer gets a new epoch with each transaction.
+    /// `verify` calls the function it is given to start verification and, if needed, confirms this
+    /// partition with the transaction coordinator. `is_epoch_raised` is whether the producer's
+    /// epoch is bumped per transaction.
     ///
     /// # Errors
-    /// None of them is known to be committed.
+    /// If the commit is rejected or its outcome is unknown.
     pub(crate) async fn commit_within(
         &self,
         (producer, is_epoch_raised): (TransactionalProducer, bool),
@@ -193,7 +194,7 @@ impl GroupCoordinator {
         };
         let verification = verify(slot.led.partition, &begin).await.map_err(refusal)?;
         let (who, answer) = oneshot::channel();
-        // Of the same leadership: another one knows nothing of the verification.
+        // Use the same slot, since a verification is valid only within one leadership.
         match &mut *slot.state.lock() {
             SlotState::Ready(coordinator) => {
                 let now = inner.now();
@@ -213,18 +214,19 @@ impl GroupCoordinator {
         written(answer.await.map_err(|_| ErrorCode::NOT_COORDINATOR)?)
     }
 
-    /// Whether the groups of a partition of `__consumer_offsets` can take the end of a transaction.
+    /// Checks that a `__consumer_offsets` partition is ready for a transaction marker.
     ///
     /// # Errors
-    /// NOT_LEADER_OR_FOLLOWER: not yet, or not here.
+    /// NOT_LEADER_OR_FOLLOWER if it is loading or led elsewhere.
     pub(crate) fn check_ready(&self, partition: i32) -> Result<(), ErrorCode> {
         self.with_partition(partition, |_| ())
     }
 
-    /// A marker is committed in a partition of `__consumer_offsets`: the offsets of that transaction count from now on, or never will.
+    /// Applies or discards a transaction's offsets once its marker is committed.
     ///
     /// # Errors
-    /// NOT_LEADER_OR_FOLLOWER: the partition's groups are being loaded, maybe without that marker, so it has to be written again.
+    /// NOT_LEADER_OR_FOLLOWER if the partition is loading. The load may miss the marker, so it must
+    /// be rewritten.
     pub(crate) fn complete_transaction(
         &self,
         partition: i32,
@@ -246,7 +248,6 @@ impl GroupCoordinator {
     }
 }
 
-/// How a write ended.
 pub(super) fn written(answer: Answer) -> Result<(), ErrorCode> {
     match answer {
         Answer::Written(result) => result,

@@ -1,8 +1,8 @@
-//! What members ask of the coordinator.
+//! Classic group requests.
 //!
-//! What members of consumer groups ask of the coordinator.
+//! Consumer group requests.
 //!
-//! What members of streams groups ask of the coordinator.
+//! Streams group requests.
 
 use groups::consumer::unserved_consumer;
 use groups::coordinator::{Answer, Output, unserved_heartbeat};
@@ -21,10 +21,10 @@ use crate::config::list_items;
 const PROTOCOLS: &str = "group.coordinator.rebalance.protocols";
 
 impl GroupCoordinator {
-    /// Asks the coordinator of a group something, and waits for the answer.
+    /// Sends a request to a group's coordinator and waits for the response.
     ///
     /// # Errors
-    /// This broker cannot say, or another one has taken over meanwhile.
+    /// If this broker cannot serve the group or loses leadership.
     pub(super) async fn ask(
         &self,
         group_id: &str,
@@ -43,7 +43,7 @@ impl GroupCoordinator {
         answer.await.map_err(|_| ErrorCode::NOT_COORDINATOR)
     }
 
-    /// A member joins. Waits for the rebalance.
+    /// Handles JoinGroup and waits for the rebalance.
     pub(crate) async fn join(&self, group_id: &Str, join: Join) -> JoinAnswer {
         let member_id = join.member_id.clone();
         let asked = self.ask(group_id, |of, who, now| of.join(group_id, join, who, now));
@@ -55,7 +55,7 @@ impl GroupCoordinator {
         JoinAnswer::error(member_id, error)
     }
 
-    /// A member asks for its assignment. Waits for the leader's.
+    /// Handles SyncGroup and waits for the leader's assignment.
     pub(crate) async fn sync(&self, group_id: &Str, sync: Sync) -> SyncAnswer {
         let asked = self.ask(group_id, |of, who, now| of.sync(group_id, sync, who, now));
         match asked.await {
@@ -65,7 +65,6 @@ impl GroupCoordinator {
         }
     }
 
-    /// A member says that it lives.
     pub(crate) fn heartbeat(
         &self,
         group_id: &Str,
@@ -80,10 +79,10 @@ impl GroupCoordinator {
         answer.unwrap_or_else(unserved_heartbeat)
     }
 
-    /// Members leave; one code each.
+    /// Handles LeaveGroup. Returns one error code per member.
     ///
     /// # Errors
-    /// This broker cannot say, or could not write it down.
+    /// If this broker cannot serve the group or the write fails.
     pub(crate) async fn leave(
         &self,
         group_id: &Str,
@@ -108,8 +107,8 @@ impl GroupCoordinator {
         is_enabled && self.inner.image().feature_level(feature) > 0
     }
 
-    /// A member joins, leaves, or says that it lives. Answered when what it changes is committed. Where it has the group's
-    /// expressions matched anew, they match only topics that are visible to it, as in Kafka.
+    /// Handles a heartbeat and responds once its changes are committed. As in Kafka, a regex
+    /// refresh that it triggers matches only topics visible to the member.
     pub(crate) async fn consumer_heartbeat(
         &self,
         beat: ConsumerHeartbeat,
@@ -145,10 +144,10 @@ impl GroupCoordinator {
         }
     }
 
-    /// Describes a consumer group, also that there is none.
+    /// Describes a consumer group, or reports that it does not exist.
     ///
     /// # Errors
-    /// This broker cannot say.
+    /// If this broker cannot serve the group.
     pub(crate) fn describe_consumers(
         &self,
         group_id: &Str,
@@ -162,7 +161,7 @@ impl GroupCoordinator {
         self.serves("streams", "streams.version")
     }
 
-    /// A member joins, leaves, or says that it lives. Answered when what it changes is committed.
+    /// Handles a heartbeat and responds once its changes are committed.
     pub(crate) async fn streams_heartbeat(&self, beat: &StreamsHeartbeat) -> StreamsAnswer {
         let group_id = &beat.request.group_id;
         let error =
@@ -174,10 +173,10 @@ impl GroupCoordinator {
         StreamsAnswer::refused(error, error.message())
     }
 
-    /// Describes a streams group, also that there is none.
+    /// Describes a streams group, or reports that it does not exist.
     ///
     /// # Errors
-    /// This broker cannot say.
+    /// If this broker cannot serve the group.
     pub(crate) fn describe_streams(&self, group_id: &Str) -> Result<DescribedStreams, ErrorCode> {
         self.inner
             .read_coordinator(group_id, |coordinator, _| coordinator.describe_streams(group_id))

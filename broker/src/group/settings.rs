@@ -1,4 +1,4 @@
-//! The configs of groups: what this broker's properties and the cluster's metadata say.
+//! Group settings from broker properties and dynamic configs.
 
 use std::collections::HashMap;
 use std::ops::RangeInclusive;
@@ -15,10 +15,9 @@ use crate::config::{Configs, limit_keys, list_items};
 
 const STANDBY_REPLICAS: &str = "num.standby.replicas";
 const ASSIGNORS: &str = "group.consumer.assignors";
-/// Where Kafka's own assignors are, for lists that name classes.
+/// The Java package of Kafka's assignors, for configs that list class names.
 const KAFKAS_ASSIGNORS: &str = "org.apache.kafka.coordinator.group.assignor.";
 
-/// Of groups with the classic protocol.
 pub(super) fn classic(configs: &Configs) -> GroupSettings {
     GroupSettings {
         initial_rebalance_delay_ms: at_least_0(configs, "group.initial.rebalance.delay.ms"),
@@ -28,13 +27,14 @@ pub(super) fn classic(configs: &Configs) -> GroupSettings {
     }
 }
 
-/// Of the records of groups and offsets.
+/// Returns the compression codec of the offsets topic.
 pub(super) fn codec(configs: &Configs) -> Compression {
     let code = i16::try_from(configs.static_long("offsets.topic.compression.codec"));
     code.ok().and_then(|code| Compression::from_code(code).ok()).unwrap_or_default()
 }
 
-/// Says in the broker's log which values of consumer groups and streams groups do not hold: files from before they had an effect must go on working.
+/// Warns about ignored consumer and streams group values. They are not errors, so that older files
+/// keep working.
 pub(super) fn warn_of_contradictions(configs: &Configs) {
     let intervals = ["session.timeout.ms", "heartbeat.interval.ms", "assignment.interval.ms"];
     let keys = ["consumer", "streams"].into_iter().flat_map(|of| intervals.map(|what| (of, what)));
@@ -52,7 +52,7 @@ pub(super) fn warn_of_contradictions(configs: &Configs) {
     }
 }
 
-/// Of consumer groups: of all, and of those that have configs of their own.
+/// Returns the consumer group defaults and per-group overrides.
 pub(super) fn consumers(configs: &Configs, image: &MetadataImage) -> ConsumerConfigs {
     let session_timeouts_ms = limits(configs, "consumer", "session.timeout.ms");
     let heartbeat_intervals_ms = limits(configs, "consumer", "heartbeat.interval.ms");
@@ -83,14 +83,14 @@ pub(super) fn consumers(configs: &Configs, image: &MetadataImage) -> ConsumerCon
     ConsumerConfigs { all, groups: own(image, of_group) }
 }
 
-/// Of streams groups: of all, and of those that have configs of their own.
+/// Returns the streams group defaults and per-group overrides.
 pub(super) fn streams(configs: &Configs, image: &MetadataImage) -> StreamsConfigs {
     let settings = |own: Option<&ConfigMap>| {
         let value = |what: &str| {
             let own = own.and_then(|own| own.get(&*format!("streams.{what}"))?.trim().parse().ok());
             let all = configs.broker_long(image, &format!("group.streams.{what}"));
             let value = own.unwrap_or(i32::try_from(all).unwrap_or(i32::MAX));
-            // Limits that were narrowed later count for groups that were configured before.
+            // Clamp, because the bounds may have narrowed since the override was set.
             within(value, &limits(configs, "streams", what))
         };
         let ms = |what: &str| u64::try_from(value(what)).unwrap_or(0);
@@ -106,13 +106,13 @@ pub(super) fn streams(configs: &Configs, image: &MetadataImage) -> StreamsConfig
     StreamsConfigs { all: settings(None), groups: own(image, |own| settings(Some(own))) }
 }
 
-/// What groups of a protocol may set for themselves.
+/// Returns the allowed range of a group override.
 fn limits(configs: &Configs, protocol: &str, what: &str) -> RangeInclusive<i32> {
     let Some((min, max)) = limit_keys(protocol, what) else { return 0..=i32::MAX };
     min.map_or(0, |min| int(configs, &min))..=int(configs, &max)
 }
 
-/// The assignors of a list that there are here; all when there is none of them.
+/// Returns the supported assignors in `list`, or all if it has none.
 fn assignors(list: &str) -> Vec<Assignor> {
     let mut found: Vec<Assignor> = Vec::new();
     for assignor in list_items(list).filter_map(assignor) {
@@ -123,7 +123,7 @@ fn assignors(list: &str) -> Vec<Assignor> {
     if found.is_empty() { Assignor::ALL.to_vec() } else { found }
 }
 
-/// By its name, or by that of Kafka's class.
+/// Looks up an assignor by short name or Kafka class name.
 fn assignor(name: &str) -> Option<Assignor> {
     let class =
         name.strip_prefix(KAFKAS_ASSIGNORS).and_then(|class| class.strip_suffix("Assignor"));
@@ -139,7 +139,7 @@ fn migration(policy: &str) -> Migration {
     }
 }
 
-/// What single groups have instead, by their ids.
+/// Returns the overrides by group id.
 fn own<T>(image: &MetadataImage, of_group: impl Fn(&ConfigMap) -> T) -> HashMap<Str, T> {
     let groups = image.configured_resources().filter_map(|resource| match resource {
         ConfigResource::Group(id) => Some((Str::copy(id), of_group(image.configs(resource)?))),
@@ -187,14 +187,14 @@ mod tests {
     }
 
     #[test]
-    fn without_properties_the_configs_are_kafkas() {
+    fn defaults_match_kafka() {
         let image = MetadataImage::default();
         assert_eq!(consumers(&configs(&[]), &image), ConsumerConfigs::default());
         assert_eq!(streams(&configs(&[]), &image), StreamsConfigs::default());
     }
 
     #[test]
-    fn properties_and_changes_while_running_count() {
+    fn applies_static_and_dynamic_configs() {
         let configs = configs(&[
             ("group.consumer.session.timeout.ms", "9000"),
             ("group.consumer.min.session.timeout.ms", "1000"),

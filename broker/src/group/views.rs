@@ -1,4 +1,4 @@
-//! Groups as administrators see them.
+//! Group descriptions and listings for the admin APIs.
 
 use bytes::Bytes;
 use groups::{Cell, Group, Member, State};
@@ -6,7 +6,6 @@ use protocol::{ErrorCode, Str};
 
 use super::coordinator::{GroupCoordinator, SlotState};
 
-/// A group for DescribeGroups.
 #[derive(Debug, Clone)]
 pub(crate) struct GroupDescription {
     pub(crate) state: &'static str,
@@ -16,7 +15,6 @@ pub(crate) struct GroupDescription {
     pub(crate) members: Vec<MemberDescription>,
 }
 
-/// A member for DescribeGroups.
 #[derive(Debug, Clone)]
 pub(crate) struct MemberDescription {
     pub(crate) member_id: Str,
@@ -27,7 +25,6 @@ pub(crate) struct MemberDescription {
     pub(crate) assignment: Bytes,
 }
 
-/// A group for ListGroups.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct GroupListing {
     pub(crate) group_id: Str,
@@ -37,7 +34,6 @@ pub(crate) struct GroupListing {
     pub(crate) kind: &'static str,
 }
 
-/// The type of groups with the classic protocol.
 const CLASSIC: &str = "classic";
 /// The type of groups with the consumer protocol, and the protocol type of all groups of consumers.
 const CONSUMER: &str = "consumer";
@@ -48,7 +44,7 @@ impl GroupCoordinator {
     /// Describes a group of the classic protocol; `None` when there is none.
     ///
     /// # Errors
-    /// This broker cannot say.
+    /// If this broker cannot serve the group.
     pub(crate) fn describe(&self, group_id: &Str) -> Result<Option<GroupDescription>, ErrorCode> {
         self.inner.read_coordinator(group_id, |coordinator, _| {
             let is_classic =
@@ -58,10 +54,10 @@ impl GroupCoordinator {
         })
     }
 
-    /// All groups whose offsets this broker leads.
+    /// Lists the groups that this broker coordinates.
     ///
     /// # Errors
-    /// COORDINATOR_LOAD_IN_PROGRESS when some are not known yet; beside it come those that are.
+    /// COORDINATOR_LOAD_IN_PROGRESS, with a partial list, if some partitions are loading.
     pub(crate) fn list(&self) -> (ErrorCode, Vec<GroupListing>) {
         let mut groups = Vec::new();
         let mut all = true;

@@ -1,4 +1,4 @@
-//! Reads what coordinators have written to a partition that this broker leads since now.
+//! Loads coordinator state when this broker becomes a partition's leader.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -12,19 +12,17 @@ use thiserror::Error;
 use super::log::{CoordinatorLog, Leadership};
 use super::slots::Slot;
 
-/// How long after a failure it is tried again: twice as long each time, up to the longest.
+/// Initial retry delay, doubled on each failure up to the maximum.
 const FIRST_PAUSE: Duration = Duration::from_millis(50);
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);
-/// Skipped records of one partition that are named in the log; all are counted.
+/// Maximum skipped records logged per partition. All are counted.
 const NAMED_SKIPPED: usize = 10;
 
-/// Why a partition cannot be loaded.
 #[derive(Debug, Error)]
 pub(crate) enum LoadError {
     /// It is not led, not committed, or cannot be read.
     #[error("{}", .0.message())]
     Partition(ErrorCode),
-    /// A batch is damaged.
     #[error(transparent)]
     Batch(#[from] RecordsError),
     /// The thread that read it has ended.
@@ -32,18 +30,19 @@ pub(crate) enum LoadError {
     Thread,
 }
 
-/// What the records of a partition add up to.
+/// State built by replaying a partition.
 pub(crate) trait Replayed: Send + 'static {
     type Error: std::error::Error;
 
-    /// Takes those records of the next batch that can be read, and returns why the others cannot.
+    /// Applies a batch's readable records and returns errors for the rest.
     fn batch(&mut self, batch: &Batch) -> Vec<Self::Error>;
 
     /// Whether the batch, and not only a record, cannot be read.
     fn concerns_batch(error: &Self::Error) -> bool;
 }
 
-/// Failed attempts to load a partition. It is tried for as long as it is led: nobody else can serve it then.
+/// Retry state for loading. Retries last as long as the leadership, since no other broker can serve
+/// the partition.
 #[derive(Debug)]
 pub(crate) struct Retries {
     backoff: Backoff,
@@ -69,8 +68,8 @@ impl Retries {
     }
 }
 
-/// Waits until everything is committed that the leader before has written: it may be lost again before. After `patience` it does
-/// `meanwhile`.
+/// Waits until the previous leader's writes are committed and can no longer be lost. Runs
+/// `meanwhile` after the given delay.
 pub(crate) async fn wait_until_committed(
     log: &dyn CoordinatorLog,
     led: Leadership,
@@ -88,7 +87,7 @@ pub(crate) async fn wait_until_committed(
     result.map_err(LoadError::Partition)
 }
 
-/// Reads all records, about `bytes` at once, and returns how many were skipped, too.
+/// Replays all records in chunks of about `bytes`. Also returns the number skipped.
 pub(crate) async fn read<R: Replayed>(
     log: &Arc<dyn CoordinatorLog>,
     led: Leadership,
@@ -114,8 +113,8 @@ fn read_blocking<R: Replayed>(
             let batch = batch?;
             offset = batch.header().next_offset();
             let errors = replayed.batch(&batch);
-            // One that is as it was written is skipped when it cannot be read: it will never be. One that the disk has damaged may be
-            // whole on another replica.
+            // Skip an undecodable batch if it is intact, since retrying cannot help. A corrupt one
+            // may be intact on another replica.
             if errors.iter().any(R::concerns_batch) {
                 batch.verify_crc()?;
             }

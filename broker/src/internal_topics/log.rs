@@ -1,4 +1,4 @@
-//! What a coordinator needs of the partitions that this broker leads of the topic in which it keeps what it knows.
+//! The log interface used by coordinators.
 
 use std::fmt::Debug;
 use std::future::Future;
@@ -12,8 +12,8 @@ use protocol::{ErrorCode, Uuid};
 
 use crate::partition::{CommitWait, Partition, Partitions, Verification};
 
-/// This broker's leadership of a partition. What was decided under one is not written under another: somebody else may have led
-/// in between.
+/// One term of partition leadership. Writes are fenced by it, since another broker may have led in
+/// between.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Leadership {
     pub(crate) topic_id: Uuid,
@@ -23,12 +23,12 @@ pub(crate) struct Leadership {
 
 /// The log of groups and offsets, or of transactional ids.
 pub(crate) trait CoordinatorLog: Send + Sync + Debug {
-    /// Appends a batch. Appends of one partition get offsets in the order of the calls. A batch within its producer's transaction comes
-    /// with the verification that the partition takes part in it.
+    /// Appends a batch, assigning offsets in call order. A transactional batch carries its
+    /// verification.
     ///
     /// # Errors
-    /// Kafka's code for why the partition does not take it; INVALID_PRODUCER_EPOCH; INVALID_TXN_STATE when neither the transaction runs
-    /// in the partition nor the verification holds.
+    /// The partition's error, INVALID_PRODUCER_EPOCH, or INVALID_TXN_STATE if the transaction is
+    /// neither open nor verified.
     fn append(
         &self,
         led: Leadership,
@@ -37,11 +37,11 @@ pub(crate) trait CoordinatorLog: Send + Sync + Debug {
         now_ms: i64,
     ) -> Result<Appended, ErrorCode>;
 
-    /// To be called before the coordinator of a transaction is asked whether the partition takes part; the append shows what is returned.
-    /// `None`: the transaction runs in the partition, and nobody has to be asked.
+    /// Starts a verification before the transaction coordinator is queried. Pass the result to the
+    /// append. Returns `None` if the transaction is already open in the partition.
     ///
     /// # Errors
-    /// The partition is not led here, or knows a newer epoch of the producer.
+    /// If the partition is not led here or has a newer producer epoch.
     fn begin_verification(
         &self,
         led: Leadership,
@@ -50,34 +50,33 @@ pub(crate) trait CoordinatorLog: Send + Sync + Debug {
         now_ms: i64,
     ) -> Result<Option<Verification>, ErrorCode>;
 
-    /// Over when everything that is in the log now is committed, or will never be.
+    /// Returns a future that completes when the current log end is committed or never will be.
     ///
     /// # Errors
-    /// The partition is not led so.
+    /// If this leadership has ended.
     fn wait_until_committed(&self, led: Leadership) -> Result<Committed, ErrorCode>;
 
-    /// The end of what is known to be committed.
+    /// Returns the high watermark.
     ///
     /// # Errors
-    /// The partition is not here.
+    /// If the partition is not hosted here.
     fn committed_end(&self, led: Leadership) -> Result<i64, ErrorCode>;
 
-    /// Batches from an offset on, committed or not, of about so many bytes; empty at the end. May block.
+    /// Reads about `bytes` from `offset`, including uncommitted batches. Empty at the log end. May
+    /// block.
     ///
     /// # Errors
-    /// The partition is not led so, or cannot be read.
+    /// If this leadership has ended or the read fails.
     fn read(&self, led: Leadership, offset: i64, bytes: usize) -> Result<Bytes, ErrorCode>;
 }
 
-/// A batch that was appended.
 pub(crate) struct Appended {
-    /// Offset of its first record.
     pub(crate) base_offset: i64,
-    /// Over when it is as durable as under acks=all, or will never be.
+    /// Completes when the batch satisfies acks=all or never will.
     pub(crate) committed: Committed,
 }
 
-/// Over with what became of records.
+/// A future for the outcome of an append.
 pub(crate) type Committed = Pin<Box<dyn Future<Output = Result<(), ErrorCode>> + Send>>;
 
 impl CoordinatorLog for Partitions {
@@ -192,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn clients_do_not_write_to_the_topics_that_the_cluster_keeps_for_itself() {
+    fn clients_cannot_write_internal_topics() {
         for topic in [OFFSETS_TOPIC, "__transaction_state", "__share_group_state"] {
             let dir = tempfile::tempdir().unwrap();
             let partition = leading(&dir, topic, 0).get(topic, 0).unwrap();
@@ -204,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_decided_under_another_leadership_is_refused() {
+    fn rejects_write_from_stale_leadership() {
         let dir = tempfile::tempdir().unwrap();
         let (partitions, batch) = (leading(&dir, OFFSETS_TOPIC, 7), tombstone());
         let led = Leadership { topic_id: TOPIC, partition: 0, epoch: 7 };

@@ -18,37 +18,36 @@ pub(crate) struct Slots<C> {
     topic: &'static str,
     node_id: i32,
     slots: RwLock<HashMap<i32, Arc<Slot<C>>>>,
-    /// Offset of the image that was followed last; the lock makes one image be followed at a time.
+    /// Offset of the last applied image. The lock serializes updates.
     followed: Mutex<u64>,
 }
 
 /// A partition that this broker leads.
 #[derive(Debug)]
 pub(crate) struct Slot<C> {
-    /// What must stay the same for the slot to stay.
+    /// The leadership for which the slot is valid.
     pub(crate) led: Leadership,
     pub(crate) state: Mutex<SlotState<C>>,
 }
 
 #[derive(Debug)]
 pub(crate) enum SlotState<C> {
-    /// Its records are being read.
     Loading,
-    /// They could not be read, and are tried again.
+    /// Loading failed and is being retried.
     Failing,
-    /// Not all of them are committed, and not enough replicas are in sync: what is committed is shown, nothing is changed.
+    /// The ISR is too small to commit the log tail. Committed state is served read-only.
     ReadOnly(C),
     Ready(C),
-    /// Another broker leads the partition now, or this one leads it anew.
+    /// Leadership moved or has a new epoch.
     Gone,
 }
 
-/// What an image has changed.
+/// The leadership changes in an image.
 #[derive(Debug)]
 pub(crate) struct Followed<C> {
-    /// Led since now: their records have to be read.
+    /// Newly led partitions, which must be loaded.
     pub(crate) begun: Vec<Arc<Slot<C>>>,
-    /// The coordinators of partitions that are not led any more, or led anew.
+    /// The coordinators of ended leaderships.
     pub(crate) ended: Vec<C>,
 }
 
@@ -57,8 +56,8 @@ impl<C> Slots<C> {
         Self { topic, node_id, slots: RwLock::default(), followed: Mutex::default() }
     }
 
-    /// Takes over the leaderships that an image gives to this broker, and gives up others; `None` when the image is not newer than the
-    /// last. Does not block on the disk.
+    /// Applies an image's leadership changes, or returns `None` if it is not newer. Does not block
+    /// on disk.
     pub(crate) fn follow(&self, image: &MetadataImage) -> Option<Followed<C>> {
         let mut followed = self.followed.lock();
         if *followed >= image.offset() {
@@ -91,10 +90,11 @@ impl<C> Slots<C> {
         mine.map(|(partition, of)| (partition, leadership(partition, of.leader_epoch))).collect()
     }
 
-    /// The slot of what has this name: a group, a transactional id.
+    /// Returns the slot for a group id or transactional id.
     ///
     /// # Errors
-    /// COORDINATOR_NOT_AVAILABLE before there is a topic, NOT_COORDINATOR when another broker leads.
+    /// COORDINATOR_NOT_AVAILABLE before there is a topic, NOT_COORDINATOR when another broker
+    /// leads.
     pub(crate) fn of(&self, image: &MetadataImage, name: &str) -> Result<Arc<Slot<C>>, ErrorCode> {
         let topic = image.topic(self.topic).ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
         let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
@@ -120,7 +120,7 @@ impl<C> Slots<C> {
         partitions.all(|(_, partition)| serves(partition.leader))
     }
 
-    /// Whether no partition is being read for the first time.
+    /// Returns whether every partition has finished its first load attempt.
     pub(crate) fn are_loaded(&self) -> bool {
         self.slots.read().values().all(|slot| !matches!(*slot.state.lock(), SlotState::Loading))
     }
@@ -131,7 +131,7 @@ impl<C> Slot<C> {
         matches!(*self.state.lock(), SlotState::Gone)
     }
 
-    /// The first attempt to read its records has failed, or takes long.
+    /// Marks the initial load as failed or slow.
     pub(crate) fn fail(&self) {
         let state = &mut *self.state.lock();
         if matches!(state, SlotState::Loading) {
@@ -139,7 +139,7 @@ impl<C> Slot<C> {
         }
     }
 
-    /// Does something with the coordinator.
+    /// Runs a closure on the coordinator.
     ///
     /// # Errors
     /// As [`SlotState::refusal`].
@@ -152,8 +152,7 @@ impl<C> Slot<C> {
 }
 
 impl<C> SlotState<C> {
-    /// The answer to clients while it cannot serve them: COORDINATOR_LOAD_IN_PROGRESS, or NOT_COORDINATOR when the leadership has gone
-    /// meanwhile.
+    /// Returns COORDINATOR_LOAD_IN_PROGRESS, or NOT_COORDINATOR if leadership was lost.
     pub(crate) fn refusal(&self) -> ErrorCode {
         match self {
             Self::Gone => ErrorCode::NOT_COORDINATOR,
@@ -161,7 +160,7 @@ impl<C> SlotState<C> {
         }
     }
 
-    /// The coordinator that answers nobody any more.
+    /// Extracts the coordinator of an ended leadership.
     fn ended(self) -> Option<C> {
         match self {
             Self::Ready(coordinator) | Self::ReadOnly(coordinator) => Some(coordinator),

@@ -15,15 +15,15 @@ use tokio::sync::watch;
 use super::log::{Appended, Committed, CoordinatorLog, Leadership};
 use crate::partition::Verification;
 
-/// A partition whose replicas and disk do what a test says.
+/// A fake partition with test-controlled replication and disk failures.
 #[derive(Debug)]
 pub(crate) struct TestLog {
     log: Mutex<Vec<Bytes>>,
     end: watch::Sender<i64>,
     committed: watch::Sender<i64>,
-    /// Committed as it is written.
+    /// Whether writes commit immediately.
     in_sync: AtomicBool,
-    /// What the next reads fail with.
+    /// Errors for the next reads.
     pub(crate) failures: Mutex<Vec<ErrorCode>>,
 }
 
@@ -64,22 +64,20 @@ impl TestLog {
         self.log.lock().is_empty()
     }
 
-    /// The offset behind the last record.
     pub(crate) fn end(&self) -> i64 {
         *self.end.borrow()
     }
 
-    /// The replicas have everything.
     pub(crate) fn commit(&self) {
         self.commit_to(self.end());
     }
 
-    /// The replicas have everything before this offset.
+    /// Advances the high watermark to `end`.
     pub(crate) fn commit_to(&self, end: i64) {
         self.committed.send_replace(end);
     }
 
-    /// Whether somebody waits until something is committed.
+    /// Returns whether a caller is waiting for a commit.
     pub(crate) fn is_waited_for(&self) -> bool {
         self.committed.receiver_count() > 0
     }

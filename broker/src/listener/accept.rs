@@ -17,21 +17,21 @@ use super::slots::{Open, Slot};
 use crate::connection::Service;
 use crate::connection::newcomers::Newcomers;
 
-/// How often it is looked whether a further connection may be accepted, as long as none ends: limits change.
+/// Polling interval while at the connection limit, since limits can change.
 const ROOM_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Pause after an accept that failed for want of descriptors or memory: trying at once again would only burn CPU.
+/// Delay after an accept runs out of descriptors or memory, to avoid a busy loop.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// One listener's socket, and what limits its connections.
+/// One listener's socket and connection limits.
 pub(super) struct Port<S> {
     pub(super) socket: TcpListener,
     pub(super) serving: Arc<Serving<S>>,
     /// The connections of all listeners.
     pub(super) all: Arc<Open>,
-    /// Those of this one, and its own limits.
+    /// This listener's connections and limits.
     pub(super) own: (Arc<Open>, ConnectionLimits),
-    /// The limits of all listeners together keep nobody from this one.
+    /// Whether this listener is exempt from broker-wide limits.
     pub(super) is_protected: bool,
     pub(super) newcomers: Arc<Newcomers>,
     pub(super) addresses: Addresses,
@@ -56,7 +56,7 @@ impl<S: Service + Gate> Port<S> {
         }
     }
 
-    /// The next connection, once there is room for it. Until then it waits in the system's queue.
+    /// Accepts a connection once there is capacity. Until then it stays in the backlog.
     async fn accept(&self) -> (TcpStream, SocketAddr) {
         loop {
             while !self.has_room() {
@@ -79,7 +79,7 @@ impl<S: Service + Gate> Port<S> {
         has_room && self.newcomers.make_room(Instant::now())
     }
 
-    /// Counts a connection and says how long it has to wait, unless a limit refuses it.
+    /// Counts a connection and returns its delay, or `None` if a limit rejects it.
     async fn admit(&mut self, peer: SocketAddr) -> Option<([Slot; 2], Duration)> {
         let service = &self.serving.service;
         let allowed = service.connection_limits();

@@ -1,4 +1,4 @@
-//! The addresses with limits of their own (`max.connections.per.ip.overrides`).
+//! Per-address limits (`max.connections.per.ip.overrides`).
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -8,18 +8,17 @@ use tokio::time::Instant;
 
 use crate::config::list_items;
 
-/// Longest wait for the addresses of a name: nobody is accepted meanwhile.
+/// Timeout for a DNS lookup, which blocks accepting.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
 /// When a name that was not found is looked up again.
 const RETRY_AFTER: Duration = Duration::from_secs(30);
 
-/// Limits by address.
 #[derive(Debug, Default)]
 pub(super) struct Addresses {
     /// The value that was read last.
     value: String,
     most: HashMap<IpAddr, usize>,
-    /// When it is read again, because it has names that were not found.
+    /// When to retry unresolved names.
     retry_at: Option<Instant>,
 }
 
@@ -29,7 +28,8 @@ impl Addresses {
         self.most.get(&ip).copied().unwrap_or(otherwise)
     }
 
-    /// Reads the value if it has changed. Names are looked up until they are found, and not again, as in Kafka.
+    /// Reads the value if it has changed. Names are looked up until they are found, and not again,
+    /// as in Kafka.
     pub(super) async fn read(&mut self, value: &str) {
         let is_same = self.value == value;
         if is_same && self.retry_at.is_none_or(|at| Instant::now() < at) {
@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn addresses_have_limits_of_their_own() {
+    async fn applies_per_address_overrides() {
         let mut addresses = Addresses::default();
         addresses.read("10.0.0.1:7, [::1]:8,::2:9").await;
         let most = |addresses: &Addresses, ip: &str| addresses.most(ip.parse().unwrap(), 5);

@@ -1,4 +1,4 @@
-//! Which listeners go together, and with a node's roles.
+//! Validates listeners against each other and the node's roles.
 
 use std::net::IpAddr;
 
@@ -6,7 +6,7 @@ use super::layout::Layout;
 use super::syntax::Entry;
 use crate::roles::Roles;
 
-/// The first rule that the listeners break.
+/// Returns the first violated rule.
 pub(super) fn check(layout: &Layout, roles: Roles) -> Result<(), String> {
     check_ports(&layout.listeners)?;
     check_roles(layout, roles)?;
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn what_kafka_refuses_is_refused() {
+    fn rejects_same_layouts_as_kafka() {
         let ssl = "inter.broker.listener.name=SSL listener.security.protocol.map=C:SSL";
         let (broker, controller) =
             (Roles { controller: false, ..BOTH }, Roles { broker: false, ..BOTH });

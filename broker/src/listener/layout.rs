@@ -8,7 +8,8 @@ use super::checks;
 use super::syntax::{self, Entry};
 use crate::roles::Roles;
 
-/// The first release ignored the keys of listeners. Properties with none but plain listeners still mean that, unless this is true.
+/// The first release ignored listener configs. Plaintext-only ones are still ignored unless this is
+/// true.
 pub(crate) const PLAINTEXT_LISTENERS: &str = "plaintext.listeners.enable";
 
 const MAP: &str = "listener.security.protocol.map";
@@ -25,7 +26,7 @@ pub(super) struct Layout {
     pub(super) inter_broker: String,
     /// `controller.listener.names`; nodes reach controllers by the first.
     pub(super) controllers: Vec<String>,
-    /// Has every name above.
+    /// The protocol of every listener name above.
     protocols: BTreeMap<String, SecurityProtocol>,
 }
 
@@ -42,7 +43,8 @@ impl Default for Layout {
 }
 
 impl Layout {
-    /// Reads the properties; `None` where their listeners are not used, see [`PLAINTEXT_LISTENERS`].
+    /// Reads the properties; `None` where their listeners are not used, see
+    /// [`PLAINTEXT_LISTENERS`].
     pub(super) fn of(
         properties: &BTreeMap<String, String>,
         roles: Roles,
@@ -104,12 +106,11 @@ impl Layout {
         self.protocols.get(name).copied().unwrap_or_default()
     }
 
-    /// The listener whose addresses [`crate::BrokerConfig`] has.
+    /// Returns the listener whose addresses come from [`crate::BrokerConfig`].
     pub(super) fn primary(&self, roles: Roles) -> &str {
         self.controllers.first().filter(|_| !roles.broker).unwrap_or(&self.inter_broker)
     }
 
-    /// What `listeners` says of a listener.
     pub(super) fn entry(&self, name: &str) -> Option<&Entry> {
         self.listeners.iter().find(|entry| entry.name == name)
     }
@@ -119,7 +120,8 @@ impl Layout {
     }
 }
 
-/// Whether a key, or a value that names listeners or protocols, has SSL or SASL in it. If so, a name without a protocol may be a slip.
+/// Returns whether any key or listener value mentions SSL or SASL. If so, a missing protocol may be
+/// a mistake.
 fn speak_of_protection(properties: &BTreeMap<String, String>) -> bool {
     let keys =
         ["listeners", "controller.listener.names", MAP, INTER_BROKER_NAME, INTER_BROKER_PROTOCOL];

@@ -1,5 +1,4 @@
-//! How many connections there may be, and how fast new ones may come (Kafka's `max.connections…`). The decisions are here; the listener
-//! asks before each connection that it accepts.
+//! Connection count and rate limits (Kafka's `max.connections…`), checked before each accept.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -9,20 +8,20 @@ use transport::Properties;
 
 use crate::config::Configs;
 
-/// Connections that are served at once, whatever is configured.
+/// Hard limit on concurrent connections.
 const MAX_CONNECTIONS: usize = 100_000;
-/// Connections beyond `max.connections` that the cluster's other nodes may have: without them there is no controller and no replica.
+/// Connections beyond `max.connections` reserved for controller and replication traffic.
 const FOR_NODES: usize = 1_000;
-/// So many connections of a node's address concern no limit. Clients at the same address may have the others.
+/// Connections per node address that are exempt from limits. Further ones count as clients.
 const PER_NODE: usize = 100;
-/// So much of the rate may come at once after a quiet time.
+/// The burst window of the rate limit.
 const BURST_US: u64 = 1_000_000;
-/// Who would have to wait for longer is refused: it would have given up by then.
+/// Maximum throttle delay. Beyond it the connection is rejected, as the client would time out.
 const LONGEST_WAIT_US: u64 = 10_000_000;
-/// The broker's log says so often that connections are refused.
+/// Minimum interval between log messages about rejected connections.
 const REPORT_EVERY_US: u64 = 60_000_000;
 
-/// The configs, as they hold now.
+/// The effective connection limits.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ConnectionLimits {
     /// `max.connections`.
@@ -31,7 +30,7 @@ pub(crate) struct ConnectionLimits {
     pub(crate) per_ip: usize,
     /// `max.connections.per.ip.overrides`.
     pub(crate) overrides: String,
-    /// `max.connection.creation.rate`, a second.
+    /// `max.connection.creation.rate`, per second.
     pub(crate) per_second: u64,
 }
 
@@ -43,7 +42,7 @@ impl Default for ConnectionLimits {
 }
 
 impl ConnectionLimits {
-    /// Of one listener, by its own keys.
+    /// Reads one listener's limits.
     pub(super) fn of_listener(properties: &Properties) -> Self {
         let positive = |key: &str| {
             properties.get(key)?.trim().parse::<usize>().ok().filter(|number| *number > 0)
@@ -56,9 +55,9 @@ impl ConnectionLimits {
         }
     }
 
-    /// Of all listeners together.
+    /// Reads the broker-wide limits.
     pub(crate) fn of(configs: &Configs, image: &MetadataImage) -> Self {
-        // An earlier release took 0 for each of them, where it had no effect.
+        // An earlier release accepted 0 for these and ignored it.
         let positive = |key: &str| {
             u64::try_from(configs.broker_long(image, key)).ok().filter(|number| *number > 0)
         };
@@ -75,18 +74,17 @@ impl ConnectionLimits {
     }
 }
 
-/// The connections that are open.
 #[derive(Debug, Default)]
 pub(super) struct Connections {
     open: usize,
     by_ip: HashMap<IpAddr, usize>,
-    /// When the connections so far would have come one after the other at the rate that is allowed.
+    /// The time by which the allowed rate covers all connections so far.
     due_us: u64,
-    /// When the broker's log said last that a connection was refused.
+    /// When a rejection was last logged.
     reported_us: Option<u64>,
 }
 
-/// Who connects.
+/// A connecting peer.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Caller {
     pub(super) ip: IpAddr,
@@ -94,26 +92,23 @@ pub(super) struct Caller {
     pub(super) most: usize,
     /// Another node of the cluster has the address.
     pub(super) is_node: bool,
-    /// It has come by a listener for which only the limit of its address holds.
+    /// Whether its listener enforces only the per-address limit.
     pub(super) is_protected: bool,
 }
 
-/// What is to become of a connection.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Admission {
-    /// It is served after a wait.
     Served { wait_us: u64 },
-    /// It is closed.
     Refused { is_to_be_reported: bool },
 }
 
 impl Connections {
-    /// Whether a further connection may be looked at; otherwise it waits in the system's queue.
+    /// Returns whether to accept another connection or leave it in the backlog.
     pub(super) fn has_room(&self, limits: &ConnectionLimits) -> bool {
         self.open < limits.all.saturating_add(FOR_NODES)
     }
 
-    /// Counts one that was accepted, unless there are too many, or too many of its address.
+    /// Counts an accepted connection, unless it exceeds the total or per-address limit.
     pub(super) fn admit(
         &mut self,
         caller: Caller,
@@ -145,7 +140,7 @@ impl Connections {
         self.open += 1;
     }
 
-    /// One that was served has ended.
+    /// Releases a closed connection.
     pub(super) fn ended(&mut self, ip: IpAddr) {
         self.open = self.open.saturating_sub(1);
         if let Some(open) = self.by_ip.get_mut(&ip) {
@@ -157,20 +152,19 @@ impl Connections {
     }
 }
 
-/// The time that one connection takes of the rate.
+/// Returns the interval between connections at the allowed rate.
 fn cost_us(limits: &ConnectionLimits) -> u64 {
     BURST_US / limits.per_second.max(1)
 }
 
 /// Admission policy for new connections.
 pub(crate) trait Gate {
-    /// How many connections there may be as of now.
     fn connection_limits(&self) -> ConnectionLimits;
 
-    /// Counts a new connection. If its address is above its quota, gives the time after which it is closed unserved.
+    /// Counts a new connection. If it exceeds the IP quota, returns the delay before closing it.
     fn connection_refusal(&self, ip: IpAddr) -> Option<std::time::Duration>;
 
-    /// A connection was refused. It may be of a node whose address is not known yet.
+    /// Reports a rejected connection, which may come from a node whose address is not yet known.
     fn refused(&self);
 }
 
@@ -193,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn there_are_so_many_connections_at_once() {
+    fn limits_concurrent_connections() {
         let limits = ConnectionLimits { all: 2, ..ConnectionLimits::default() };
         let mut connections = Connections::default();
         for ip in [A, B] {
@@ -210,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn other_nodes_are_served_whatever_the_limits_say_but_not_all_at_their_address() {
+    fn exempts_bounded_number_of_node_connections() {
         let limits = ConnectionLimits { all: 1, per_second: 1, ..ConnectionLimits::default() };
         let mut connections = Connections::default();
         let node = Caller { ip: A, most: 0, is_node: true, is_protected: false };
@@ -231,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_has_so_many_and_others_are_left_alone() {
+    fn per_address_limit_does_not_affect_others() {
         let limits = ConnectionLimits::default();
         let mut connections = Connections::default();
         let mut admit =
@@ -249,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn new_connections_come_at_a_rate() {
+    fn limits_connection_rate() {
         let limits = ConnectionLimits { per_second: 2, ..ConnectionLimits::default() };
         let mut connections = Connections::default();
         let mut admit = || connections.admit(client(A), &limits, 10_000_000);

@@ -18,35 +18,35 @@ pub(crate) struct Listener {
     /// In upper case.
     pub(crate) name: Str,
     pub(crate) protocol: SecurityProtocol,
-    /// The broker's properties, with those of `listener.name.<name>.` laid over them without that prefix.
+    /// The broker's properties with the `listener.name.<name>.` overrides applied.
     pub(crate) properties: Properties,
-    /// `controller.listener.names` has it: it serves what a controller serves.
+    /// Whether it is listed in `controller.listener.names`.
     pub(crate) is_controller: bool,
-    /// If the protocol has TLS.
+    /// Set if the protocol uses TLS.
     pub(crate) acceptor: Option<Acceptor>,
     pub(crate) addr: SocketAddr,
-    /// Host and port that its clients are given.
+    /// The advertised host and port.
     pub(crate) advertised: (Str, u16),
 }
 
 impl fmt::Debug for Listener {
-    /// The properties have passwords.
+    /// Omits the properties, which contain passwords.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} ({}) on {}", self.name, self.protocol, self.addr)
     }
 }
 
-/// All listeners of this node.
 #[derive(Debug, Clone)]
 pub(crate) struct Listeners {
     pub(super) primary: Listener,
     pub(super) others: Vec<Listener>,
     pub(super) inter_broker: Str,
-    /// The listener by which nodes reach controllers, if it is not the inter-broker listener. A broker alone does not have it.
+    /// The controller listener's name, if it differs from the inter-broker one. Broker-only nodes
+    /// do not bind it.
     pub(super) controller: Option<Str>,
     /// How this node connects to the inter-broker listeners of others.
     pub(crate) to_brokers: LinkSecurity,
-    /// And to members of the quorum.
+    /// How this node connects to quorum members.
     pub(crate) to_controllers: LinkSecurity,
 }
 
@@ -61,12 +61,13 @@ impl Listeners {
         std::iter::once(&self.primary).chain(&self.others)
     }
 
-    /// The inter-broker listener; on a node that is a controller alone, the controller listener.
+    /// Returns the inter-broker listener, or the controller listener on a dedicated controller.
     pub(crate) fn primary(&self) -> &Listener {
         &self.primary
     }
 
-    /// The name of the listener by which nodes reach controllers, if it is not the inter-broker listener.
+    /// The name of the listener by which nodes reach controllers, if it is not the inter-broker
+    /// listener.
     pub(crate) fn controller_name(&self) -> Option<&Str> {
         self.controller.as_ref()
     }
@@ -81,7 +82,7 @@ impl Listeners {
         self.controller.is_some() && self.get(name).is_some_and(|listener| listener.is_controller)
     }
 
-    /// Whether votes, registrations and forwarded requests may come by this listener.
+    /// Returns whether the listener accepts votes, registrations and forwarded requests.
     pub(crate) fn serves_quorum(&self, name: &str) -> bool {
         if self.controller.is_some() { self.is_controller(name) } else { self.primary.name == name }
     }
@@ -91,21 +92,21 @@ impl Listeners {
         listener.is_controller || listener.name == self.primary.name
     }
 
-    /// Whether nodes connect to this listener and clients have another one, so that no number of clients may keep anybody from it.
+    /// Returns whether the listener is dedicated to nodes, so that client load must not block it.
     pub(super) fn is_protected(&self, listener: &Listener) -> bool {
         let is_for_clients = |other: &Listener| !other.is_controller && other.name != listener.name;
         self.is_among_nodes(listener) && self.iter().any(is_for_clients)
     }
 
-    /// Where a client of the listener `name` finds a broker; `None` if that has no such listener. Inter-broker listeners lead to each
-    /// other whatever they are called, so that a rolling restart may rename them.
+    /// Returns a broker's address on listener `name`, if any. Inter-broker listeners match
+    /// regardless of name, so a rolling restart can rename them.
     pub(crate) fn address_of(
         &self,
         image: &MetadataImage,
         broker: &BrokerImage,
         name: &str,
     ) -> Option<(Str, u16)> {
-        // This node's own requests come by no listener.
+        // Internal requests have no listener.
         let is_inter_broker = self.inter_broker == name || name.is_empty();
         match image.endpoints().get(broker, name) {
             Some(endpoint) => Some((endpoint.host.clone(), endpoint.port)),
@@ -127,7 +128,7 @@ impl Listeners {
         located.collect()
     }
 
-    /// The values of `listeners` and of `advertised.listeners` that say what is served.
+    /// Returns the effective `listeners` and `advertised.listeners` values.
     pub(crate) fn as_configs(&self) -> (String, String) {
         let list =
             |item: fn(&Listener) -> String| self.iter().map(item).collect::<Vec<_>>().join(",");
@@ -138,7 +139,7 @@ impl Listeners {
     }
 }
 
-/// The properties as they hold for one listener.
+/// Returns one listener's effective properties.
 pub(super) fn properties_of(
     all: &Properties,
     name: &str,
@@ -147,7 +148,7 @@ pub(super) fn properties_of(
     let general = all.iter().filter(|(key, _)| !key.starts_with("listener.name."));
     let mut properties: Properties = general.map(|(k, v)| (k.clone(), v.clone())).collect();
     if protocol.has_sasl() {
-        // KIP-684: a listener with SASL asks for certificates only if its own key says so.
+        // KIP-684: a SASL listener requests certificates only through its prefixed key.
         properties.remove("ssl.client.auth");
     }
     // Without a prefix they limit all listeners together.
@@ -168,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_listeners_own_keys_win() {
+    fn listener_overrides_take_precedence() {
         let all = [
             ("ssl.client.auth", "required"),
             ("ssl.keystore.type", "PEM"),

@@ -57,11 +57,11 @@ pub(crate) async fn open(
     Ok((listeners, sockets))
 }
 
-/// The address that `listeners` has for [`BrokerConfig::listen`]: that of the inter-broker listener, or of the controller listener on a
-/// node that is a controller alone. `None` if the properties have no listeners, or these are not used.
+/// Resolves [`BrokerConfig::listen`] from `listeners`: the inter-broker listener, or the controller
+/// listener on a dedicated controller. Returns `None` if listeners are unset or unused.
 ///
 /// # Errors
-/// The listeners do not go together, or the host is not found.
+/// If the listeners are inconsistent or the host cannot be resolved.
 pub async fn listen_address(
     properties: &Properties,
 ) -> Result<Option<SocketAddr>, PropertiesError> {
@@ -93,7 +93,7 @@ async fn resolve(Entry { name, host, port }: &Entry) -> Result<SocketAddr, Prope
         return Ok(SocketAddr::from((Ipv4Addr::UNSPECIFIED, *port)));
     }
     let found = tokio::net::lookup_host((host.as_str(), *port)).await.ok();
-    // IPv4 first, as Java takes them.
+    // Prefer IPv4, as Java does.
     let first = found.and_then(|found| found.min_by_key(SocketAddr::is_ipv6));
     first.ok_or_else(|| fault(format!("listeners: the host of {name}, {host}, is not found")))
 }
@@ -146,7 +146,7 @@ impl Opener<'_> {
         LinkSecurity::new((name, protocol), &properties, mechanism_key)
     }
 
-    /// The address that clients are given; without a host where the machine's name is what others can use.
+    /// Returns the advertised address. An empty host means the machine's hostname.
     fn advertised(&self, name: &str, bound: SocketAddr) -> (String, u16) {
         if let Some(entry) = self.layout.advertised.iter().find(|entry| entry.name == name) {
             return (entry.host.clone(), entry.port);

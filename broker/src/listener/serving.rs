@@ -17,11 +17,11 @@ use crate::connection::{Connection, Limits, Service};
 use crate::metrics::Metrics;
 use crate::session::{CloseReason, Identity, Proof, Session};
 
-/// What the connections of one listener share.
+/// State shared by one listener's connections.
 pub(super) struct Serving<S> {
     pub(super) name: Str,
     pub(super) protocol: SecurityProtocol,
-    /// If the protocol has TLS.
+    /// Set if the protocol uses TLS.
     pub(super) acceptor: Option<Acceptor>,
     pub(super) service: Arc<S>,
     pub(super) limits: Limits,
@@ -38,7 +38,7 @@ impl<S: Service + Gate> Serving<S> {
         close: &CancellationToken,
     ) {
         let deadline = newcomer.as_ref().map(|newcomer| newcomer.deadline);
-        // Boxed, so that the task does not keep the room for it.
+        // Boxed, to keep the long-lived task small.
         let beginning =
             Box::pin(close.run_until_cancelled(self.begin(socket, peer, wait, deadline)));
         let mut connection = match beginning.await.unwrap_or(Err(CloseReason::Shutdown)) {
@@ -66,7 +66,7 @@ impl<S: Service + Gate> Serving<S> {
         if !wait.is_zero() {
             sleep(wait).await;
         }
-        // Responses are whole when they are written: waiting for more to send would only delay them.
+        // Responses are written whole, so Nagle's algorithm would only add latency.
         socket.set_nodelay(true)?;
         if let Some(deadline) = deadline {
             timeout_at(deadline, socket.peek(&mut [0]))
@@ -82,14 +82,14 @@ impl<S: Service + Gate> Serving<S> {
         if accepted.stream.as_plain().is_some() {
             identity.protocol = SecurityProtocol::Plaintext;
         }
-        // With SASL a certificate only lets a client try to log in.
+        // With SASL, a certificate does not determine the principal.
         if let Some(principal) = accepted.principal.filter(|_| !self.protocol.has_sasl()) {
             (identity.principal, identity.proof) = (principal, Proof::Credentials);
         }
         Ok((accepted.stream, Session::new(identity)))
     }
 
-    /// Clients come and go; only what a person may want to look into is above debug level.
+    /// Logs a closed connection. Routine reasons are logged at debug level.
     fn report_end(&self, peer: SocketAddr, reason: &CloseReason) {
         let (listener, metrics) = (&*self.name, &self.metrics.network);
         match reason {

@@ -9,7 +9,6 @@ use tokio::sync::Notify;
 
 use super::limits::{Admission, Caller, ConnectionLimits, Connections};
 
-/// The connections that are open.
 #[derive(Debug)]
 pub(super) struct Open {
     connections: Mutex<Connections>,
@@ -41,7 +40,7 @@ impl Open {
         self.ended.notified().await;
     }
 
-    /// Counts a connection and says how long it has to wait; or gives the refusal.
+    /// Counts a connection and returns its delay, or the rejection.
     pub(super) fn admit(
         self: &Arc<Self>,
         caller: Caller,

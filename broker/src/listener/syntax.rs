@@ -21,7 +21,6 @@ pub(super) fn names(list: &str) -> impl Iterator<Item = String> {
     list_items(list).map(|item| item.split("://").next().unwrap_or(item).to_ascii_uppercase())
 }
 
-/// Reads the list that the config `key` has.
 pub(super) fn entries(key: &str, list: &str) -> Result<Vec<Entry>, String> {
     let mut entries: Vec<Entry> = Vec::new();
     for item in list_items(list) {
@@ -79,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_is_read_again() {
+    fn entries_round_trip() {
         let mut random = fastrand::Rng::with_seed(18);
         for _ in 0..200 {
             let host = ["", "a.example", "::1", "10.0.0.1"][random.usize(..4)].to_owned();
@@ -91,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_malformed_is_named() {
+    fn reports_malformed_entries() {
         for bad in ["a:1", "A://a", "://a:1", "A://a:70000", "A://a b:1"] {
             assert!(entries("listeners", bad).unwrap_err().contains(bad), "{bad}");
         }

@@ -24,12 +24,12 @@ impl<'a> Known<'a> {
         Self { auth, listener, is_current, unconfirmed: Cell::new(None) }
     }
 
-    /// What was looked up here and may be out of date.
+    /// Returns the lookups that may be stale.
     pub(super) fn into_unconfirmed(self) -> Option<Unconfirmed> {
         self.unconfirmed.into_inner()
     }
 
-    /// Whether all those passwords are the name's now.
+    /// Returns whether all those credentials are still current.
     pub(super) fn confirms(&self, earlier: &Unconfirmed) -> bool {
         let now = self.scram(earlier.hash, &earlier.name, earlier.is_token);
         earlier.credentials.iter().all(|one| *one == now.credential || now.others.contains(one))
@@ -60,7 +60,8 @@ impl<'a> Known<'a> {
         Some(ScramAccount { credential, others, proved: Proved::user(name) })
     }
 
-    /// Nodes must log in to each other to get the metadata. Until this one has it, it accepts the login that it uses itself.
+    /// Nodes must authenticate to fetch metadata, so until then this node accepts the credentials
+    /// it uses itself.
     fn own_password(&self, hash: Hash, name: &str) -> Option<&str> {
         let options = &self.listener.mechanisms.get(&hash.mechanism())?.jaas.as_ref()?.options;
         let is_own = !self.is_current && options.get("username")? == name;
@@ -79,7 +80,8 @@ impl<'a> Known<'a> {
         Some(ScramAccount { credential, others: Vec::new(), proved })
     }
 
-    /// All nodes know the cluster's id, and nobody learns it without a login.
+    /// Derives a decoy from the cluster id, which all nodes share and unauthenticated clients
+    /// cannot learn.
     fn decoy(&self, hash: Hash, name: &str) -> Credential {
         Credential::decoy(hash, self.auth.cluster.id.as_bytes(), name)
     }

@@ -1,4 +1,4 @@
-//! The log and the count of logins. What a client has written is escaped.
+//! Authentication logging and metrics. Client-supplied text is escaped.
 
 use security::sasl::{Mechanism, Proved, Refusal};
 

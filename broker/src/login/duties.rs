@@ -1,4 +1,5 @@
-//! What logins need done by the clock: keys are read again, and the active controller adds the initial users and removes expired tokens.
+//! Periodic authentication tasks: refreshing keys and, on the active controller, adding initial
+//! users and removing expired tokens.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +13,6 @@ use super::Authenticator;
 
 const RETRY: Duration = Duration::from_millis(100);
 
-/// Runs until `stop`.
 pub(crate) async fn run(auth: Arc<Authenticator>, stop: CancellationToken) {
     let listeners = auth.logins.listeners.values();
     let sources = listeners.filter_map(|listener| listener.oauth.as_ref()?.key_source());

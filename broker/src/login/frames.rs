@@ -1,4 +1,4 @@
-//! From the frames of a connection with SASL to its [`Login`], and back.
+//! Routes the frames of a SASL connection through its [`Login`].
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ use crate::connection::Reply;
 use crate::session::login::{Framing, Route};
 use crate::session::{CloseReason, Session};
 
-/// Answers a frame that belongs to a login, or that must not be served. `None`: the frame is to be dispatched.
+/// Handles authentication frames and rejects disallowed ones. Returns `None` to dispatch the frame.
 pub(crate) fn intercept(
     auth: &Arc<Authenticator>,
     session: &mut Session,
@@ -61,7 +61,7 @@ pub(crate) fn intercept(
     Some(reply.unwrap_or_else(Reply::Close))
 }
 
-/// If the login rests on metadata that may be old: waits until this node has caught up, and checks it again.
+/// If the login used possibly stale metadata, waits to catch up and rechecks it.
 pub(crate) fn unconfirmed(
     auth: &Arc<Authenticator>,
     session: &Session,
@@ -74,7 +74,7 @@ pub(crate) fn unconfirmed(
     }))
 }
 
-/// A login by metadata that may have been old is checked once more when this node has caught up.
+/// Rechecks a login against current metadata.
 fn confirm(turn: &Turn) -> Result<(), CloseReason> {
     if !is_current(&turn.auth) {
         return Ok(());

@@ -12,18 +12,19 @@ use crate::config::PropertiesError;
 const OPTION: &str = "-Djava.security.auth.login.config=";
 const SECTION: &str = "KafkaServer";
 
-/// Adds the sections `KafkaServer` and `<listener>.KafkaServer` of the JAAS file that these Java options name to a broker's properties.
-/// What the properties say themselves wins. Properties without SASL stay as they are.
+/// Merges the `KafkaServer` and `<listener>.KafkaServer` sections of the JAAS file named in the
+/// Java options into the properties. Existing properties take precedence. Does nothing without
+/// SASL.
 ///
 /// # Errors
-/// The file cannot be read, or is not a JAAS file.
+/// If the file cannot be read or parsed.
 pub fn add_jaas_file(
     properties: &mut Properties,
     java_options: &str,
 ) -> Result<(), PropertiesError> {
     let mut options = java_options.split_whitespace().rev();
     let path = options.find_map(|option| option.strip_prefix(OPTION));
-    // A listener with SASL and without that key has GSSAPI.
+    // A SASL listener without that key defaults to GSSAPI.
     let protocols = ["listeners", "listener.security.protocol.map"].map(|key| properties.get(key));
     let has_sasl = properties.keys().any(|key| key.ends_with("sasl.enabled.mechanisms"))
         || protocols.into_iter().flatten().any(|text| text.to_ascii_uppercase().contains("SASL_"));
@@ -72,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn properties_win_over_a_listeners_section_and_that_over_the_general_one() {
+    fn precedence_is_properties_then_listener_then_general_section() {
         let plain = login_module(Mechanism::Plain);
         let file = tempfile::NamedTempFile::new().unwrap();
         let text = format!(

@@ -8,7 +8,7 @@ use security::sasl::oauth::KeySet;
 use transport::Properties;
 
 const MAX_BYTES: usize = 1 << 20;
-/// So long a request for the keys may take, and so long a login waits for it.
+/// Timeout for fetching keys, and for a login that waits for them.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
@@ -66,7 +66,7 @@ async fn download(client: &reqwest::Client, url: &Url) -> Result<KeySet, String>
     KeySet::parse(&json).map_err(|error| error.to_string())
 }
 
-/// Without the address, which may have a password.
+/// Formats the error without its URL, which may contain a password.
 fn causes(error: reqwest::Error) -> String {
     let error: &dyn std::error::Error = &error.without_url();
     let causes = std::iter::successors(Some(error), |&error| error.source());

@@ -20,7 +20,7 @@ pub(super) struct KeySource {
     place: Place,
     refresh: Duration,
     first_backoff: Duration,
-    /// Also the least time between two requests that unknown keys cause: anybody can send a token with one.
+    /// Also rate-limits refreshes caused by unknown keys, which any client can trigger.
     max_backoff: Duration,
     known: watch::Sender<Known>,
     wanted: Notify,
@@ -34,7 +34,8 @@ struct Known {
 }
 
 impl KeySource {
-    /// A file is read at once. As in Kafka, the `ssl.*` keys for https are options of the JAAS entry.
+    /// Creates the source, reading a file immediately. As in Kafka, `ssl.*` settings for HTTPS are
+    /// JAAS options.
     pub(super) fn new(
         url: &str,
         settings: &Settings<'_>,
@@ -63,8 +64,8 @@ impl KeySource {
         self.known.borrow().keys.clone()
     }
 
-    /// Asks for newer keys if a client's first message needs them. Returns a wait for them, unless they cannot come soon; its result is
-    /// whether there are keys at all.
+    /// Requests a refresh if the client's first message needs newer keys. If they can arrive soon,
+    /// returns a future that yields whether any keys are available.
     pub(super) fn ask_for(&self, message: &[u8]) -> Option<impl Future<Output = bool> + use<>> {
         let token = Token::in_message(message)?;
         let mut known = self.known.subscribe();
@@ -84,7 +85,7 @@ impl KeySource {
         })
     }
 
-    /// Reads the keys again and again.
+    /// Refreshes the keys periodically.
     pub(super) async fn run(&self) {
         let mut backoff = Backoff::new(self.first_backoff, self.max_backoff);
         loop {

@@ -1,16 +1,17 @@
-//! SASL logins. Every frame of a listener with SASL comes here before it is dispatched.
+//! SASL authentication. Every frame on a SASL listener passes through here before dispatch.
 //!
-//! | module | what |
+//! | module | purpose |
 //! |---|---|
-//! | [`frames`], [`turn`], [`wire`] | from frames to that machine, and back |
+//! | [`frames`], [`turn`], [`wire`] | frame handling for the state machine |
 //! | [`accounts`] | the users, tokens and keys that this node knows |
-//! | [`password`] | a password that comes over HTTP |
-//! | [`settings`], [`oauth`], [`jaas_file`] | what a listener is configured with |
+//! | [`password`] | password checks for HTTP |
+//! | [`settings`], [`oauth`], [`jaas_file`] | listener configuration |
 //! | [`key_source`], [`key_place`] | an identity provider's keys |
-//! | [`audit`] | the log and the count of logins |
-//! | [`duties`] | what is done by the clock |
+//! | [`audit`] | logging and metrics |
+//! | [`duties`] | periodic tasks |
 //!
-//! Invariant: nobody is refused, and nobody stays logged in, because of metadata that is older than this node's start.
+//! Invariant: metadata older than this node's start never rejects a client or keeps one
+//! authenticated.
 
 mod accounts;
 mod audit;
@@ -47,14 +48,14 @@ pub(crate) use password::is_password_of;
 const INITIAL_USERS: &str = "sasl.scram.initial.users";
 const TOKEN_KEY: &str = "delegation.token.secret.key";
 
-/// How clients log in to this node.
 #[derive(Debug)]
 pub(crate) struct Logins {
-    /// Those with SASL, by name.
+    /// The SASL listeners, by name.
     listeners: BTreeMap<Str, ListenerLogin>,
     initial_users: Vec<InitialUser>,
     initial_credentials: OnceLock<Vec<(String, Hash, Credential)>>,
-    /// The credentials in this node's metadata log at its start, and the offset at which that log ended.
+    /// The credentials in this node's metadata log at its start, and the offset at which that log
+    /// ended.
     written: OnceLock<(CredentialsImage, u64)>,
     /// Limits how many failed logins are logged.
     failures: Denials,
@@ -74,7 +75,7 @@ pub(crate) struct Authenticator {
 
 impl Logins {
     /// # Errors
-    /// What is configured cannot be served, or only more openly than it is meant.
+    /// If the configuration is unsupported or would be less secure than intended.
     pub(crate) fn of(configs: &Configs, listeners: &Listeners) -> Result<Self, PropertiesError> {
         let fault = |why: String| PropertiesError(vec![why]);
         let mut logins = BTreeMap::new();
@@ -101,7 +102,7 @@ impl Logins {
         })
     }
 
-    /// Takes what the metadata log has at the start. It is used until the image has come as far.
+    /// Sets the credentials from the local metadata log, used until the image catches up.
     pub(crate) fn start_with(&self, written: (CredentialsImage, u64)) {
         self.written.get_or_init(|| written);
     }
@@ -117,7 +118,8 @@ impl Logins {
     }
 }
 
-/// Whether the image has all that was committed before this node started. A broker that serves has its own registration.
+/// Returns whether the image has everything committed before startup, as it does on a serving
+/// broker.
 fn is_current(auth: &Authenticator) -> bool {
     auth.authorization.is_caught_up() || (auth.cluster.roles.broker && auth.lifecycle.is_serving())
 }

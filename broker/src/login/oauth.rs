@@ -18,7 +18,8 @@ pub(super) enum Validator {
 }
 
 impl Validator {
-    /// Kafka takes unsecured tokens by default. Here the config must name them, and nothing of signed ones.
+    /// Kafka accepts unsecured tokens by default. Here they must be configured explicitly, with no
+    /// signed token settings.
     pub(super) fn of(settings: &Settings<'_>, jaas: Option<&Entry>) -> Result<Self, String> {
         let validators = ["DefaultJwtValidator", "BrokerJwtValidator"];
         settings.class("sasl.oauthbearer.jwt.validator.class", &validators)?;

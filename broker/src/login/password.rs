@@ -1,11 +1,12 @@
-//! A user's password that comes whole, as that of HTTP's Basic does.
+//! Checks of plaintext passwords, as sent by HTTP Basic authentication.
 
 use security::sasl::{Accounts, Mechanism};
 
 use super::Authenticator;
 use super::accounts::Known;
 
-/// Whether the user could log in with this password at some listener, by PLAIN or SCRAM. It takes milliseconds.
+/// Whether the user could log in with this password at some listener, by PLAIN or SCRAM. It takes
+/// milliseconds.
 pub(crate) fn is_password_of(auth: &Authenticator, user: &str, password: &str) -> bool {
     auth.logins.listeners.values().any(|listener| {
         let known = Known::new(auth, listener);

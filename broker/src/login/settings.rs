@@ -27,7 +27,7 @@ pub(super) struct ListenerLogin {
     pub(super) oauth: Option<Validator>,
     pub(super) kerberos: Option<kerberos::Acceptor>,
     pub(super) failure_delay: Duration,
-    /// Other nodes log in here, and must be able to before this one has the metadata.
+    /// Whether other nodes authenticate here, which must work before metadata is available.
     pub(super) is_for_nodes: bool,
 }
 
@@ -36,7 +36,7 @@ pub(super) struct ListenerLogin {
 pub(super) struct Offer {
     /// `connections.max.reauth.ms`.
     pub(super) max_session_ms: Option<u64>,
-    /// It has the name and password with which this node logs in to others.
+    /// Holds the credentials that this node uses to authenticate to others.
     pub(super) jaas: Option<Entry>,
 }
 
@@ -77,7 +77,7 @@ impl ListenerLogin {
         let key = format!("{prefix}sasl.jaas.config");
         let text = Settings::general(properties).secret(&key)?;
         let jaas = text.map(jaas::parse).transpose().map_err(|error| format!("{key}: {error}"))?;
-        // GSSAPI is Kafka's default, so lists name it that do not mean it.
+        // GSSAPI is Kafka's default, so it is often listed unintentionally.
         let has_options = jaas.as_ref().is_some_and(|entry| !entry.options.is_empty());
         let lack = kerberos::MISSING.or((!has_options).then_some(NO_KEYTAB));
         if let Some(why) = lack.filter(|_| mechanism == Mechanism::Gssapi) {
@@ -132,7 +132,7 @@ pub(super) fn login_module(mechanism: Mechanism) -> &'static str {
 /// A listener's properties, whose types have been checked.
 pub(super) struct Settings<'a> {
     properties: &'a Properties,
-    /// Keys that begin with it win.
+    /// Keys with this prefix take precedence.
     prefix: String,
 }
 
@@ -141,7 +141,7 @@ impl<'a> Settings<'a> {
         Self { properties, prefix: String::new() }
     }
 
-    /// What is set, or the default; `None` for an empty text.
+    /// Returns the configured or default value, or `None` if empty.
     pub(super) fn text(&self, key: &str) -> Option<&'a str> {
         let own = self.properties.get(&format!("{}{key}", self.prefix));
         let set = own.or_else(|| self.properties.get(key)).map(|value| value.trim());
@@ -149,7 +149,7 @@ impl<'a> Settings<'a> {
         set.or_else(default).filter(|value| !value.is_empty())
     }
 
-    /// 0 for a negative one.
+    /// Returns a numeric value, clamping negatives to 0.
     pub(super) fn number(&self, key: &str) -> u64 {
         self.text(key).and_then(|value| value.parse().ok()).unwrap_or(0)
     }
@@ -158,7 +158,7 @@ impl<'a> Settings<'a> {
         Duration::from_millis(self.number(key))
     }
 
-    /// Taken for the password itself, a reference to one could be guessed.
+    /// Reads a secret. Rejects an unresolved reference, which would be a guessable password.
     pub(super) fn secret(&self, key: &str) -> Result<Option<&'a str>, String> {
         match (self.text(key), self.text("config.providers")) {
             (Some(value), Some(_)) if value.contains("${") => Err(format!(
@@ -168,7 +168,7 @@ impl<'a> Settings<'a> {
         }
     }
 
-    /// Which of some classes of Kafka's a key names, without its package.
+    /// Returns the simple name of the known Kafka class that `key` selects.
     pub(super) fn class(&self, key: &str, known: &[&str]) -> Result<Option<&'a str>, String> {
         let Some(class) = self.text(key) else { return Ok(None) };
         let name = class.strip_prefix("org.apache.kafka.").and_then(|rest| rest.rsplit('.').next());

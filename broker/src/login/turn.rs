@@ -18,7 +18,7 @@ use crate::session::login::{Login, Times};
 use crate::session::{CloseReason, Identity, Session};
 
 pub(super) const FAILED: &str = "the login has failed";
-/// A client whose connection ends without an answer tries again; one that is refused gives up.
+/// Clients retry after a disconnect, but not after an authentication error.
 pub(super) const NOT_YET: &str = "the login cannot be checked yet";
 
 pub(super) struct Turn {
@@ -75,7 +75,8 @@ impl Turn {
         })))
     }
 
-    /// The wait for what a first message cannot be checked without; false if that has not come.
+    /// Returns a wait for the data needed to check a first message. It yields `false` if that never
+    /// arrives.
     fn wait(&self, listener: &ListenerLogin, message: &[u8]) -> Option<BoxFuture<'static, bool>> {
         let login = self.login.lock();
         match login.mechanism().filter(|_| login.exchange().is_some_and(ServerExchange::is_new))? {
@@ -91,7 +92,7 @@ impl Turn {
         }
     }
 
-    /// `Err` has the answer to a login that has failed.
+    /// Advances the exchange. `Err` holds the failure response.
     fn step(
         &self,
         listener: &ListenerLogin,

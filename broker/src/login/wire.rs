@@ -1,4 +1,4 @@
-//! The requests and responses of a login as frames.
+//! Encoding of SASL requests and responses.
 
 use bytes::Bytes;
 use protocol::messages::SaslAuthenticateResponse;
@@ -12,7 +12,7 @@ use crate::session::login::{Answer, Login};
 /// A response, or why the connection ends without one.
 pub(super) type Encoded = Result<Vec<Segment>, CloseReason>;
 
-/// What a response repeats of its request.
+/// The request header fields needed for the response.
 #[derive(Clone, Copy)]
 pub(super) struct Head {
     pub(super) version: i16,

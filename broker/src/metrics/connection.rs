@@ -1,10 +1,10 @@
-//! [`ConnectionMetrics`].
+//! Connection metrics.
 
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 
-/// What the limits of connections do. Clones share the figures.
+/// Metrics for connection limits, shared between clones.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ConnectionMetrics {
     pub(crate) failed_handshakes: Counter,
@@ -14,7 +14,6 @@ pub(crate) struct ConnectionMetrics {
 }
 
 impl ConnectionMetrics {
-    /// New figures, which `registry` shows.
     pub(crate) fn registered(registry: &mut Registry) -> Self {
         let metrics = Self::default();
         registry.register(

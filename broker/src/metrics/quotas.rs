@@ -1,4 +1,4 @@
-//! How much clients are throttled. No label names a client: clients choose their names.
+//! Throttling metrics. They have no client label, since clients choose their names.
 
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Metrics that are read off the broker's state when somebody asks.
+//! Metrics computed from broker state at scrape time.
 
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
@@ -44,7 +44,7 @@ impl StateMetrics {
         metrics
     }
 
-    /// Brings them up to date. It asks file systems, so it may block.
+    /// Refreshes the metrics. May block on the file system.
     pub(crate) fn read<'a>(
         &self,
         has_controller: bool,

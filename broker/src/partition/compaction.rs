@@ -1,4 +1,4 @@
-//! Compaction of this broker's partitions, leaders and followers alike. Blocks: runs on a thread of its own.
+//! Compacts this broker's leader and follower partitions, on a blocking thread.
 //!
 //! Slows a compaction down to `log.cleaner.io.max.bytes.per.second`.
 
@@ -15,12 +15,12 @@ use thiserror::Error;
 use super::hosted::Partition;
 use super::registry::Partitions;
 
-/// How long a partition is left alone whose compaction has failed: the others go on meanwhile.
+/// Retry delay for a partition whose compaction failed. Other partitions continue.
 const RETRY_MS: u64 = 10 * 60 * 1000;
-/// The same where only room on the disk or a file descriptor was missing: compaction makes room.
+/// Retry delay after running out of disk space or descriptors. Short, as compaction frees space.
 const RETRY_TRANSIENT_MS: u64 = 30 * 1000;
 
-/// Why a partition is not compacted. Its log is as it was, or the part of it that was reached is compacted.
+/// A compaction failure. The log is unchanged or partly compacted.
 #[derive(Debug, Error)]
 enum CompactionError {
     #[error(transparent)]
@@ -32,7 +32,6 @@ enum CompactionError {
 }
 
 impl CompactionError {
-    /// How long the partition is left alone.
     fn retry_ms(&self) -> u64 {
         match self {
             Self::Read(ReadError::Disk(error)) | Self::Replace(OpenError::Disk(error))
@@ -45,7 +44,6 @@ impl CompactionError {
     }
 }
 
-/// Compacts one partition after the other.
 #[derive(Debug, Default)]
 pub(crate) struct Compactor {
     /// Partitions that failed, and when they are tried again.
@@ -58,8 +56,8 @@ impl Compactor {
         self.failed.len()
     }
 
-    /// Compacts the partition with the largest share of new records, if any has enough of them. Returns whether there was one. Its
-    /// keys take up to `buffer_bytes`; it reads and writes `bytes_per_second` on average.
+    /// Compacts the dirtiest eligible partition and returns whether there was one. The key map uses
+    /// up to `buffer_bytes`, and I/O averages `bytes_per_second`.
     pub(crate) fn compact_next(
         &mut self,
         partitions: &Partitions,
@@ -115,7 +113,7 @@ impl Partition {
         replica.log().plan_compaction(rules, replica.compactable()?, now_ms)
     }
 
-    /// Works a run off; gives the bytes of the segments before and after. What is written meanwhile does not wait for it.
+    /// Executes a compaction run without blocking appends. Returns the sizes before and after.
     fn compact(
         &self,
         mut run: Compaction,
@@ -124,7 +122,7 @@ impl Partition {
         is_stopped: &dyn Fn() -> bool,
     ) -> Result<(u64, u64), CompactionError> {
         let mut keys = KeyOffsets::new(buffer_bytes);
-        // Asked after each batch.
+        // Checked after each batch.
         let must_end = || {
             pace.sleep_once();
             is_stopped()
@@ -133,7 +131,7 @@ impl Partition {
         let (mut before, mut after) = (0, 0);
         while let Some(compacted) = run.next_group(&keys, &must_end)? {
             let mut inner = self.inner.lock();
-            // Retention, a truncation or a move may have been faster.
+            // Retention, truncation or a move may have invalidated the result.
             if inner.is_copied() || !inner.replica.log_mut().take_compacted(&compacted)? {
                 return Ok((before, after));
             }
@@ -150,18 +148,18 @@ impl Partition {
     }
 }
 
-/// Longest sleep while a run writes a segment anew: a topic that is deleted waits for it.
+/// Maximum sleep while rewriting a segment, since topic deletion waits for it.
 const LONGEST_SLEEP: Duration = Duration::from_millis(100);
 
-/// The speed of one run.
+/// The throttle of one run.
 pub(super) struct Pace<'a> {
-    /// It may change while the run goes on.
+    /// May change during the run.
     bytes_per_second: &'a dyn Fn() -> f64,
     moved: Arc<AtomicU64>,
     rate: Cell<Rate>,
 }
 
-/// A rate counts for the bytes that are moved after it was set.
+/// A rate, applied only to bytes moved after it was set.
 #[derive(Clone, Copy)]
 struct Rate {
     bytes_per_second: f64,
@@ -177,7 +175,7 @@ impl<'a> Pace<'a> {
         Self { bytes_per_second, moved, rate: Cell::new(rate) }
     }
 
-    /// How much too early the bytes so far have been moved.
+    /// Returns how far the run is ahead of its rate.
     fn ahead(&self, now: Instant) -> Duration {
         let bytes_per_second = (self.bytes_per_second)();
         let moved = self.moved.load(Ordering::Relaxed);
@@ -199,7 +197,7 @@ impl<'a> Pace<'a> {
         !ahead.is_zero()
     }
 
-    /// Sleeps until the run is not too fast any more.
+    /// Sleeps until the run is within its rate.
     pub(super) fn sleep(&self, is_stopped: &dyn Fn() -> bool) {
         while !is_stopped() && self.sleep_once() {}
     }
@@ -226,7 +224,7 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     #[test]
-    fn a_run_keeps_to_a_rate() {
+    fn enforces_rate() {
         let pace = Pace::new(&|| 1_000.0, Arc::new(AtomicU64::new(3_000)));
         let start = pace.rate.get().since;
         assert_eq!(pace.ahead(start + SECOND), 2 * SECOND);
@@ -234,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lower_rate_does_not_count_for_what_was_moved_before() {
+    fn lower_rate_is_not_retroactive() {
         let (rate, moved) = (Cell::new(f64::MAX), Arc::new(AtomicU64::new(50_000_000_000)));
         let read_rate = || rate.get();
         let pace = Pace::new(&read_rate, Arc::clone(&moved));

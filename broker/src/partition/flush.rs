@@ -1,5 +1,5 @@
-//! A partition's part in group commit, and the flushes that `flush.messages` and `flush.ms` ask for where records are acknowledged
-//! before they are on the disk.
+//! Group commit for a partition, and `flush.messages` and `flush.ms` when records are acknowledged
+//! before they are flushed.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -12,10 +12,10 @@ use super::hosted::Partition;
 use super::registry::Partitions;
 use super::waiters::News;
 
-/// Since when records wait for a flush, as seen by whoever looks from time to time.
+/// Tracks the age of unflushed records by periodic sampling.
 #[derive(Debug, Default)]
 pub(super) struct Unflushed {
-    /// Where the flushed records ended, and when that was seen first.
+    /// The flushed offset and when it was first observed.
     seen: Option<(i64, u64)>,
 }
 
@@ -50,7 +50,7 @@ impl Partitions {
 }
 
 impl Partition {
-    /// Whether what was appended is to be flushed at once.
+    /// Returns whether an immediate flush is due.
     pub(super) fn is_flush_due(&self, replica: &Replica) -> bool {
         if replica.rules().flush_before_ack {
             return true;
@@ -78,7 +78,7 @@ impl FlushTarget for Partition {
         let mut inner = self.inner.lock();
         let has_moved = !Arc::ptr_eq(&home, &self.home());
         if has_moved {
-            // With all that was planned, and it is on the other disk.
+            // The log has moved, and everything planned is durable on the new disk.
             result = Ok(());
         }
         let wakeups = match &result {
@@ -100,7 +100,7 @@ impl FlushTarget for Partition {
         drop(inner);
         wakeups.wake();
         match result {
-            // A full disk is not the end; the next append asks again.
+            // A full disk is not fatal. The next append retries.
             Err(error) if error.is_transient() => Ok(()),
             other => other,
         }
@@ -154,7 +154,6 @@ mod tests {
         partition.inner.lock().replica.log().recovery_point()
     }
 
-    /// Returns when the flusher has come to it.
     fn wait_until_flushed(partition: &Partition, offset: i64) {
         while flushed_to(partition) < offset {
             std::thread::yield_now();
@@ -162,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn so_many_messages_are_flushed_together() {
+    fn flushes_after_message_count() {
         let dir = tempfile::tempdir().unwrap();
         let (_partitions, partition) = lazy(dir.path(), ("log.flush.interval.messages", "3"));
         append(&partition);

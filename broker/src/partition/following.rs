@@ -1,4 +1,4 @@
-//! What a partition does as follower, and for its in-sync replicas as leader.
+//! Follower operations and leader-side ISR changes of a partition.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -16,26 +16,24 @@ use thiserror::Error;
 use super::hosted::Partition;
 use super::waiters::{FetchWait, News};
 
-/// What a leader's answer has led to.
+/// The result of applying a fetch response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Taken {
-    /// The log's start has moved: the checkpoint must know before a crash.
+    /// Whether the log start offset moved and must be checkpointed.
     pub(crate) start_moved: bool,
 }
 
-/// Why a follower could not truncate.
 #[derive(Debug, Error)]
 pub(crate) enum TruncateError {
     /// The checkpoints could not be lowered.
     #[error("failed to lower the checkpoints of recovery point and log start")]
     Checkpoint(#[source] DiskError),
-    /// The log could not be cut.
     #[error("failed to truncate the log")]
     Cut(#[source] storage::log::OpenError),
 }
 
 impl Partition {
-    /// Where this replica fetches next. When something must be flushed first, the flush is asked for and `wait` told when it is
+    /// Returns the next fetch. If a flush must come first, requests it and notifies `wait` when
     /// done.
     pub(crate) fn next_fetch(self: &Arc<Self>, wait: &Arc<FetchWait>) -> NextFetch {
         let mut inner = self.inner.lock();
@@ -56,7 +54,6 @@ impl Partition {
         self.inner.lock().replica.is_under_replicated()
     }
 
-    /// Whether it is led here.
     pub(crate) fn leads(&self) -> bool {
         self.inner.lock().replica.is_leader()
     }
@@ -66,13 +63,14 @@ impl Partition {
         self.inner.lock().replica.is_in_sync()
     }
 
-    /// Whether this replica follows, and whom.
+    /// Returns the leader that this replica follows, if any.
     pub(crate) fn follows(&self) -> Option<i32> {
         let inner = self.inner.lock();
         inner.replica.is_follower().then(|| inner.replica.assignment().leader)
     }
 
-    /// Takes records from the leader (none while the disk takes no writes); one `pwritev` a batch. A flush is asked for where the next fetch needs one.
+    /// Appends fetched records with one `pwritev` per batch, unless the disk is unwritable.
+    /// Requests a flush if the next fetch needs one.
     ///
     /// # Errors
     /// [`TakeError`].
@@ -82,7 +80,7 @@ impl Partition {
         now_ms: i64,
     ) -> Result<Taken, TakeError> {
         if !self.takes_writes() {
-            // Not even what would fit: the room is needed to say that there is none.
+            // Append nothing, since the remaining space is needed to record that the disk is full.
             return Ok(Taken { start_moved: false });
         }
         let mut inner = self.inner.lock();
@@ -104,7 +102,7 @@ impl Partition {
         taken.map(|_| Taken { start_moved })
     }
 
-    /// The leader's answer to a fetch at `position` says where this log departs from its own.
+    /// Plans a truncation for a divergence reported at `position`.
     pub(crate) fn diverged(
         &self,
         position: &FetchPosition,
@@ -113,7 +111,8 @@ impl Partition {
         self.inner.lock().replica.diverged(position, told)
     }
 
-    /// The leader has not what comes at `position`; its log begins at `leader_start`.
+    /// Plans a truncation for a `position` outside the leader's log, which starts at
+    /// `leader_start`.
     pub(crate) fn out_of_range(
         &self,
         position: &FetchPosition,
@@ -122,7 +121,8 @@ impl Partition {
         self.inner.lock().replica.out_of_range(position, leader_start)
     }
 
-    /// Truncates the log, so that a crash at any moment finds a log and checkpoints that agree. Blocks.
+    /// Truncates the log, so that a crash at any moment finds a log and checkpoints that agree.
+    /// Blocks.
     ///
     /// # Errors
     /// [`TruncateError`].
@@ -141,7 +141,7 @@ impl Partition {
             };
             home.log_dir.checkpoint().map_err(TruncateError::Checkpoint)?;
             let inner = self.inner.lock();
-            // The log may have moved to another directory meanwhile, whose checkpoints know nothing of it.
+            // The log may have moved to another directory, whose checkpoints were not lowered.
             if Arc::ptr_eq(&home, &self.home()) {
                 break inner;
             }
@@ -155,7 +155,7 @@ impl Partition {
         let flush = inner.replica.needs_flush();
         drop(inner);
         if flush {
-            // A flush that was under way says nothing any more.
+            // The truncation invalidates any in-flight flush.
             self.request_flush();
         }
         if cut && before != after {
@@ -183,7 +183,7 @@ impl Partition {
         proposal
     }
 
-    /// A follower has become fit to join since the last [`Partition::propose`].
+    /// Returns whether a follower has caught up since the last [`Partition::propose`].
     pub(crate) fn wants_isr_change(&self) -> bool {
         self.isr_wanted.load(Ordering::Acquire)
     }
@@ -192,7 +192,6 @@ impl Partition {
         self.isr_wanted.store(true, Ordering::Release);
     }
 
-    /// Takes what became of a proposal.
     pub(crate) fn isr_answered(
         &self,
         proposal: &IsrProposal,
@@ -207,7 +206,6 @@ impl Partition {
     }
 }
 
-/// One partition's proposal.
 #[derive(Debug, Clone)]
 pub(crate) struct PartitionProposal {
     pub(crate) topic_id: Uuid,

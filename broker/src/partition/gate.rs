@@ -1,4 +1,4 @@
-//! Whether a log directory takes writes, for all who write into it and all who must know.
+//! Tracks whether a log directory accepts writes.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,32 +11,32 @@ use tokio_util::sync::CancellationToken;
 
 use crate::clock::Clock;
 
-/// How often it is looked whether a full disk is to be probed.
+/// Interval for checking whether a full disk is due for a probe.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Looks whether there is room. Blocks.
+/// A blocking probe for free space.
 pub(crate) type Probe = Arc<dyn Fn() -> Result<(), DiskError> + Send + Sync>;
 
-/// The gate of one log directory. It hears of each write that the disk refuses; while it is closed nothing is appended, as leader or as
-/// follower, and the controller hears of it, so that other replicas take over.
+/// The write gate of one log directory, notified of every failed write. While it is closed, leaders
+/// and followers append nothing and the controller moves leadership elsewhere.
 #[derive(Debug)]
 pub(crate) struct LogDirGate {
     open: AtomicBool,
     gate: Mutex<WriteGate>,
     changes: watch::Sender<Writes>,
-    /// Raised with each change of any directory.
+    /// Incremented when any directory changes state.
     of_any: Arc<watch::Sender<u64>>,
-    /// Gets the reason why the broker cannot go on; `None` for a directory that it can do without.
+    /// Receives the fatal error. `None` for a non-essential directory.
     failed: Option<Arc<watch::Sender<Option<String>>>>,
 }
 
 impl LogDirGate {
-    /// Of the directory that the broker cannot do without.
+    /// Creates the gate of the first directory, whose failure is fatal.
     pub(crate) fn new(failed: Arc<watch::Sender<Option<String>>>) -> Arc<Self> {
         Self::of(Some(failed), Arc::new(watch::Sender::new(0)))
     }
 
-    /// Of a further directory of the same broker.
+    /// Creates a gate for an additional directory.
     pub(crate) fn beside(&self) -> Arc<Self> {
         Self::of(None, Arc::clone(&self.of_any))
     }
@@ -54,27 +54,26 @@ impl LogDirGate {
         })
     }
 
-    /// Whether writes are taken.
+    /// Returns whether writes are accepted.
     pub(crate) fn is_open(&self) -> bool {
         self.open.load(Ordering::Acquire)
     }
 
-    /// What holds now.
     pub(crate) fn writes(&self) -> Writes {
         *self.changes.borrow()
     }
 
-    /// Whether it takes none any more in this life of the process.
+    /// Returns whether the directory is unwritable until restart.
     pub(crate) fn has_failed(&self) -> bool {
         !self.is_open() && self.writes() == Writes::Failed
     }
 
-    /// Raised whenever this gate, or that of another directory, opens or closes.
+    /// Subscribes to state changes of any directory's gate.
     pub(super) fn changes_of_any(&self) -> watch::Receiver<u64> {
         self.of_any.subscribe()
     }
 
-    /// A write or a sync was refused.
+    /// Reports a failed write or sync.
     pub(crate) fn refused(&self, error: &DiskError) {
         let mut gate = self.gate.lock();
         if !gate.refused(error) {
@@ -95,7 +94,7 @@ impl LogDirGate {
         }
     }
 
-    /// Under the gate's lock, so that what is announced last is what holds.
+    /// Must be called under the gate's lock, so that the last announcement is current.
     fn announce(&self, writes: Writes) {
         self.open.store(writes == Writes::Open, Ordering::Release);
         self.changes.send_replace(writes);
@@ -110,7 +109,7 @@ impl LogDirGate {
         }
     }
 
-    /// Looks for room while there is none. Runs until `shutdown`.
+    /// Probes for free space while the disk is full. Runs until `shutdown`.
     pub(crate) async fn watch(
         self: Arc<Self>,
         probe: Probe,
@@ -122,7 +121,7 @@ impl LogDirGate {
 
     async fn look_for_room(&self, probe: &Probe, clock: &dyn Clock) {
         let mut changes = self.changes.subscribe();
-        // The sender is this value itself.
+        // Cannot fail, because `self` owns the sender.
         while changes.wait_for(|writes| *writes == Writes::Full).await.is_ok() {
             tokio::time::sleep(LOOK_INTERVAL).await;
             if !self.gate.lock().probe_is_due(clock.monotonic_ms()) {

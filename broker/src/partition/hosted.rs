@@ -25,8 +25,8 @@ use crate::traffic::PartitionTraffic;
 
 /// A partition replica on this broker.
 ///
-/// One lock covers replica and waiters: an append decides, writes and registers its wait under it, in one system
-/// call. Syncs and cold reads run without it.
+/// One lock covers replica and waiters: an append decides, writes and registers its wait under it,
+/// in one system call. Syncs and cold reads run without it.
 #[derive(Debug)]
 pub(crate) struct Partition {
     pub(crate) topic: Str,
@@ -34,20 +34,19 @@ pub(crate) struct Partition {
     pub(crate) index: i32,
     settings: RwLock<Arc<TopicSettings>>,
     pub(super) inner: Mutex<Inner>,
-    /// Bytes in and out.
     pub(crate) traffic: PartitionTraffic,
     /// The log directory that has its log. It changes under the lock of `inner`.
     pub(super) home: RwLock<Arc<Directory>>,
-    /// Which of its replication is limited; `marked` says whether any is, without a lock.
+    /// Replication throttles. `marked` is a lock-free check for whether any is set.
     marks: RwLock<Marks>,
     marked: AtomicBool,
     /// A flush is queued that will include what is appended now.
     pub(super) flush_queued: AtomicBool,
-    /// A follower has become fit to join the in-sync replicas.
+    /// Set when a follower can join the ISR.
     pub(super) isr_wanted: AtomicBool,
-    /// The disk has failed a read: others may be able to serve it.
+    /// Set when a disk read fails, since another replica may be able to serve it.
     pub(super) read_failed: AtomicBool,
-    /// A follower's log starts elsewhere.
+    /// Notified when a follower's log start offset changes.
     pub(super) starts: Notify,
 }
 
@@ -55,27 +54,27 @@ pub(crate) struct Partition {
 pub(super) struct Inner {
     pub(super) replica: Replica,
     pub(super) waiters: Waiters,
-    /// Appends since housekeeping last looked: a partition without any gives its memory back.
+    /// Whether there were appends since the last cleanup. Idle partitions release memory.
     pub(super) touched: bool,
     pub(super) unflushed: Unflushed,
     /// The log is being copied to another directory.
     pub(super) moving: Option<Arc<Move>>,
-    /// A disk error has been reported: once is enough until it is over.
+    /// Whether the current disk error has been logged.
     reported: bool,
 }
 
-/// What a produce request says of all its batches, or shows for one.
+/// The request context of a produced batch.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Produce {
     /// Version of the request.
     pub(crate) version: i16,
-    /// It names a transactional id.
+    /// Whether the request has a transactional id.
     pub(crate) is_transactional: bool,
-    /// That the transaction of this batch takes part in the partition.
+    /// Proof that the partition was added to the batch's transaction.
     pub(crate) verification: Option<Verification>,
 }
 
-/// A produce that was appended, or recognised as appended before.
+/// A batch that was appended or recognized as a duplicate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Accepted {
     pub(crate) base_offset: i64,
@@ -86,7 +85,7 @@ pub(crate) struct Accepted {
     pub(crate) records: u64,
 }
 
-/// A produce that was not.
+/// A rejected batch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Refusal {
     pub(crate) code: ErrorCode,
@@ -135,7 +134,7 @@ impl Partition {
         }
     }
 
-    /// Bytes of the log, and how many records short of what is known to be committed it is.
+    /// Returns the log size in bytes and its lag behind the high watermark.
     pub(crate) fn size_and_lag(&self) -> (u64, i64) {
         let inner = self.inner.lock();
         let (log, committed) = (inner.replica.log(), inner.replica.high_watermark().offset);
@@ -147,7 +146,6 @@ impl Partition {
         Arc::clone(&self.home.read())
     }
 
-    /// Whether its log directory takes writes.
     pub(super) fn takes_writes(&self) -> bool {
         self.home.read().gate.is_open()
     }
@@ -156,11 +154,11 @@ impl Partition {
         Arc::clone(&self.settings.read())
     }
 
-    /// Appends what a client sent. With `wait` (acks=all) the wait is over when the records are committed; the number
-    /// names this partition in its failures.
+    /// Appends a client's batch. With acks=all, `wait` completes on commit, and its index
+    /// identifies this partition in failures.
     ///
-    /// Locks: settings (shared), partition. System calls: one `pwritev`. Copies: none of records of 4 KiB and
-    /// more, one of smaller ones (into the hot tail).
+    /// Locks: settings (shared), partition. System calls: one `pwritev`. Copies: none of records of
+    /// 4 KiB and more, one of smaller ones (into the hot tail).
     ///
     /// # Errors
     /// [`Refusal`]; nothing was appended.
@@ -172,7 +170,7 @@ impl Partition {
         now_ms: i64,
     ) -> Result<Accepted, Refusal> {
         if is_internal(&self.topic) {
-            // The coordinator would not know of it, and the next one would.
+            // The current coordinator would miss these records, but the next would load them.
             let message = format!("Only the cluster itself writes to {}.", self.topic);
             let refusal = Refusal::of(ErrorCode::INVALID_TOPIC_EXCEPTION);
             return Err(Refusal { message: Some(message), ..refusal });
@@ -185,7 +183,7 @@ impl Partition {
         })
     }
 
-    /// `check` says whether the batch is one that its producer may write now.
+    /// Appends a batch if `check` accepts its producer state.
     pub(super) fn append_batch(
         self: &Arc<Self>,
         batch: &Batch,
@@ -201,7 +199,8 @@ impl Partition {
         let acks = if wait.is_some() { -1 } else { 1 };
         inner_mut.replica.admit(acks).map_err(|error| Refusal::of(error.code()))?;
         if !self.takes_writes() {
-            // Clients look for another leader then; there is one as soon as the controller knows.
+            // Clients then look for the new leader, which is elected once the controller is
+            // notified.
             return Err(Refusal::of(ErrorCode::KAFKA_STORAGE_ERROR));
         }
         let log_start_offset = inner_mut.replica.log().start_offset();
@@ -212,7 +211,7 @@ impl Partition {
                 if let Some(wait) = wait {
                     inner_mut.wait_for(end, wait);
                 }
-                // The flush of its first append may have failed for want of room.
+                // The original append's flush may have failed on a full disk.
                 let flush = wait.is_some()
                     && inner_mut.replica.rules().flush_before_ack
                     && inner_mut.replica.needs_flush();
@@ -256,10 +255,10 @@ impl Partition {
         })
     }
 
-    /// A wait for everything that is in the log now to be committed, under the leadership of this epoch.
+    /// Returns a wait for the current log end to be committed in this leader epoch.
     ///
     /// # Errors
-    /// NOT_LEADER_OR_FOLLOWER and what else keeps this replica from leading; another epoch.
+    /// If this replica is not the leader in that epoch.
     pub(crate) fn wait_until_committed(
         self: &Arc<Self>,
         leader_epoch: i32,
@@ -277,17 +276,17 @@ impl Partition {
         Ok(wait)
     }
 
-    /// `wait` is told about the next news of this kind.
+    /// Registers `wait` for the next event of this kind.
     pub(crate) fn watch(&self, wait: &Arc<FetchWait>, news: News) {
         self.inner.lock().waiters.add_fetch(wait, news);
     }
 
-    /// A follower's session is told about all news, until it is dropped.
+    /// Subscribes a follower's session to all events until it is dropped.
     pub(crate) fn join(&self, watched: &Arc<Watched>) {
         self.inner.lock().waiters.add_session(watched);
     }
 
-    /// Takes a new leader and replicas from the metadata image.
+    /// Applies the leader and replicas from the metadata image.
     pub(super) fn assign(&self, partition: &PartitionImage, monotonic_ms: i64) {
         let (assignment, eligible) = (assignment(partition), &partition.elr);
         let mut inner = self.inner.lock();
@@ -297,7 +296,7 @@ impl Partition {
         wakeups.wake();
     }
 
-    /// Takes which of its replication is limited.
+    /// Updates the replication throttles.
     pub(super) fn mark(&self, marks: Marks) {
         let any = marks.any();
         if any || self.is_marked() {
@@ -306,12 +305,12 @@ impl Partition {
         }
     }
 
-    /// Whether some of its replication may be limited.
+    /// Returns whether any replication throttle may apply.
     pub(crate) fn is_marked(&self) -> bool {
         self.marked.load(Ordering::Acquire)
     }
 
-    /// What limits what is sent to a follower: nothing when it is in sync.
+    /// Returns the throttles for sending to `follower`. ISR members are never throttled.
     pub(crate) fn limits_of_sending(&self, follower: i32) -> Limits {
         if !self.is_marked() {
             return Limits::default();
@@ -320,7 +319,7 @@ impl Partition {
         self.marks.read().sending(follower, &isr)
     }
 
-    /// What limits what this node takes as a follower: nothing when it is in sync.
+    /// Returns the throttles for fetching as a follower. ISR members are never throttled.
     pub(crate) fn limits_of_taking(&self, node_id: i32) -> Limits {
         if !self.is_marked() {
             return Limits::default();
@@ -333,7 +332,7 @@ impl Partition {
         Arc::clone(&self.inner.lock().replica.assignment().isr)
     }
 
-    /// Takes changed configs; `rules` are those of this partition.
+    /// Applies changed topic settings and this partition's `rules`.
     pub(super) fn configure(&self, settings: Arc<TopicSettings>, rules: Rules) {
         let mut inner = self.inner.lock();
         inner.replica.log_mut().set_config(settings.log_of((self.topic_id, self.index)));
@@ -345,7 +344,7 @@ impl Partition {
         wakeups.wake();
     }
 
-    /// Its log directory has failed: whoever waits is answered, and looks for another replica.
+    /// Fails all waiters after a log directory failure, so that they try another replica.
     pub(super) fn take_offline(&self) {
         let mut inner = self.inner.lock();
         inner.replica.log_mut().fail();
@@ -354,7 +353,7 @@ impl Partition {
         wakeups.wake();
     }
 
-    /// The topic was deleted, or its replica here is no longer wanted: whoever waits is told, nothing is served any more.
+    /// Stops serving and fails all waiters after a topic deletion or reassignment.
     pub(super) fn remove(&self) {
         let mut inner = self.inner.lock();
         let changed = inner.replica.remove();
@@ -365,7 +364,7 @@ impl Partition {
 }
 
 impl Inner {
-    /// One clear error, not one for each request that meets it.
+    /// Logs a disk error once, not per request.
     pub(super) fn report(&mut self, partition: &Partition, error: &DiskError) {
         partition.home.read().gate.refused(error);
         if !std::mem::replace(&mut self.reported, true) {
@@ -395,7 +394,7 @@ impl Inner {
         }
     }
 
-    /// Whom to tell of what has changed.
+    /// Returns the waiters to wake for `changed`.
     pub(super) fn news(&mut self, changed: Changed) -> Wakeups {
         if changed.lost {
             return self.waiters.fail(ErrorCode::NOT_LEADER_OR_FOLLOWER);

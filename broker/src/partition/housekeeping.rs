@@ -1,4 +1,4 @@
-//! What happens to partitions by the clock: retention, checkpoints, expiry. Blocks: runs on a thread of its own.
+//! Periodic retention, checkpoints and expiry, run on a blocking thread.
 
 use std::sync::Arc;
 
@@ -8,13 +8,13 @@ use super::directories::Directory;
 use super::registry::Partitions;
 
 impl Partitions {
-    /// Applies retention to all partitions, forgets silent producers, gives idle partitions' memory back.
+    /// Applies retention, expires idle producers and releases idle partitions' memory.
     pub(crate) fn clean_up(&self, now_ms: i64, producer_expiration_ms: i64) {
         for partition in self.view().online() {
             let compaction = partition.settings().compaction;
             let inner = &mut *partition.inner.lock();
             let high_watermark = inner.replica.high_watermark().offset;
-            // Only closed segments are compacted, and nobody may write any more.
+            // Only closed segments are compacted, and no append may come to roll this one.
             if let Some(rules) = compaction
                 && let Err(error) = inner.replica.roll_after(rules.max_lag_ms, now_ms)
             {
@@ -44,10 +44,11 @@ impl Partitions {
         }
     }
 
-    /// Flushes what is not on disk yet and writes the checkpoints, so that a restart after a crash scans little.
+    /// Flushes what is not on disk yet and writes the checkpoints, so that a restart after a crash
+    /// scans little.
     ///
     /// # Errors
-    /// The first failed call.
+    /// If a disk operation fails. Returns the first error.
     pub(crate) fn checkpoint(&self) -> Result<(), DiskError> {
         let view = self.view();
         for partition in view.online() {
@@ -58,19 +59,19 @@ impl Partitions {
         self.in_each_directory(LogDir::checkpoint)
     }
 
-    /// Runs `write` for all log directories that have not failed. Gives the first error.
+    /// Runs `write` for every log directory that has not failed. Returns the first error.
     fn in_each_directory(
         &self,
         write: impl Fn(&LogDir) -> Result<(), DiskError>,
     ) -> Result<(), DiskError> {
         let directories = self.directories().open().iter();
-        // Where the first one has failed the caller is to know.
+        // A failure of the first directory must reach the caller.
         let working = directories.enumerate().filter(|(at, of)| *at == 0 || !of.has_failed());
         let written: Vec<_> = working.map(|(_, directory)| write(&directory.log_dir)).collect();
         written.into_iter().collect()
     }
 
-    /// Writes the checkpoint of high watermarks: where a replica begins after a crash.
+    /// Checkpoints the high watermarks, from which replicas resume after a crash.
     ///
     /// # Errors
     /// When it cannot be written.
@@ -82,7 +83,7 @@ impl Partitions {
     fn note_high_watermarks(&self) {
         for partition in self.view().online() {
             let replica = &partition.inner.lock().replica;
-            // A replica that is alone has committed all that it has: it needs no checkpoint.
+            // A sole replica's whole log is committed, so it needs no checkpoint.
             if replica.assignment().replicas.len() > 1 {
                 replica.log().note_high_watermark(replica.high_watermark().offset);
             }
@@ -97,21 +98,21 @@ impl Partitions {
         self.in_each_directory(LogDir::checkpoint)
     }
 
-    /// After [`Partitions::close`]: another broker may take the directories.
+    /// Releases the directory locks after [`Partitions::close`].
     pub(crate) fn release_folders(&self) {
         self.directories().release();
     }
 
-    /// Closes all logs and notes that this was done, under which broker epoch (-1: none), so that the next start needs no
-    /// scan. Nothing is noted when the disk has failed, in whatever way, since the start.
+    /// Closes all logs and writes the clean shutdown marker with `broker_epoch` (or -1), so the
+    /// next start skips recovery. No marker is written if the disk has failed since startup.
     ///
     /// # Errors
-    /// The first failed call; the next start recovers then.
+    /// If a disk operation fails. The next start runs recovery.
     pub(crate) fn close(&self, broker_epoch: i64) -> Result<(), DiskError> {
         let mut first_error = None;
         let mut unclean: Vec<Arc<Directory>> = Vec::new();
         for partition in self.view().online() {
-            // Those who wait for a commit get it; afterwards nothing is taken any more.
+            // Flush to complete pending commits, then reject further writes.
             let closed = partition.flush().and_then(|()| {
                 let inner = &mut *partition.inner.lock();
                 let closed = inner.replica.log_mut().close();
@@ -124,13 +125,13 @@ impl Partitions {
                 unclean.push(partition.home());
             }
         }
-        // What could be closed need not be recovered, whatever happened to the others.
+        // Checkpoint the closed logs even if others failed.
         self.note_high_watermarks();
         let mut written = Ok(());
         for directory in self.directories().open() {
             let is_clean = !unclean.iter().any(|known| Arc::ptr_eq(known, directory));
             let noted = note_stop(directory, is_clean.then_some(broker_epoch));
-            // Of further directories that have failed nobody waits for anything.
+            // Skip additional directories that have failed.
             if !directory.has_failed() || Arc::ptr_eq(directory, self.directories().first()) {
                 written = written.and(noted);
             }
@@ -139,7 +140,7 @@ impl Partitions {
     }
 }
 
-/// Writes a directory's checkpoints, and that it was closed well, if it was.
+/// Writes a directory's checkpoints and, if clean, its shutdown marker.
 fn note_stop(directory: &Directory, clean_under: Option<i64>) -> Result<(), DiskError> {
     let log_dir = &directory.log_dir;
     log_dir.checkpoint().and_then(|()| log_dir.checkpoint_high_watermarks())?;

@@ -1,26 +1,27 @@
-//! Partitions on this broker: the executor half of [`replica`]'s decisions.
+//! Partitions on this broker: the executor around the [`replica`] state machine.
 //!
-//! | file | what |
+//! | file | purpose |
 //! |---|---|
-//! | [`validate`] | what a produced batch must be |
-//! | [`hosted`] | [`Partition`]: a replica under one short lock; append, flush, who waits for what |
-//! | [`flush`] | group commit: what is appended becomes durable |
-//! | [`following`] | the follower's side: taking records, truncating; the in-sync replicas' changes |
-//! | [`transactions`] | markers, and what coordinators write in transactions |
+//! | [`validate`] | validation of produced batches |
+//! | [`hosted`] | [`Partition`]: a replica and its waiters under one short lock |
+//! | [`flush`] | group commit |
+//! | [`following`] | follower appends, truncation and ISR changes |
+//! | [`transactions`] | markers and coordinators' transactional writes |
 //! | [`read`] | fetch, search by time, DeleteRecords |
 //! | [`waiters`] | produces that wait for commit, fetches that wait for records |
 //! | [`directories`] | [`Directories`]: the log directories, and which replica is in which |
-//! | [`gate`] | [`LogDirGate`]: whether a log directory takes writes |
+//! | [`gate`] | [`LogDirGate`]: whether a log directory accepts writes |
 //! | [`moves`] | replicas that move from one log directory to another |
-//! | [`registry`] | [`Partitions`]: all of them, as the metadata image says |
+//! | [`registry`] | [`Partitions`]: all partitions, following the metadata image |
 //! | [`withdrawals`] | how others take over from replicas whose logs are gone, or cannot be opened or read; replicas whose logs are gone; what follows when a log directory closes, or opens again |
 //! | [`housekeeping`] | retention, checkpoints, expiry; the clean stop |
 //! | [`compaction`] | of compacted topics only the newest record of each key stays; how fast a compaction may read and write |
 //! | [`settings`] | a topic's configs as the partition needs them |
 //! | [`reports`] | disk usage and traffic of the local replicas |
 //!
-//! A record is committed (visible, and acknowledged under acks=all) when it is on every in-sync replica, and on the disk
-//! of this one if `log.flush.before.ack` says so: what a consumer has seen does not vanish with the power.
+//! A record is committed (visible, and acknowledged with acks=all) when every in-sync replica has
+//! it. With `log.flush.before.ack` it must also be flushed, so consumed records survive a power
+//! failure.
 
 mod compaction;
 mod directories;

@@ -13,28 +13,26 @@ use storage::log::{
 use super::hosted::Partition;
 use super::waiters::{News, Wakeups};
 
-/// How often it is looked again which replicas have died while a deletion waits for them.
+/// Interval for rechecking replica liveness while DeleteRecords waits.
 const WHO_COUNTS_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Who reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Reader {
     /// A client: up to the high watermark.
     Consumer {
-        /// It knows that followers may serve it (KIP-392).
+        /// Whether it supports fetching from followers (KIP-392).
         from_follower: bool,
-        /// It leaves out what was aborted: up to the last stable offset (`isolation.level=read_committed`).
+        /// Whether it reads only up to the last stable offset (`isolation.level=read_committed`).
         committed_only: bool,
     },
     /// Another broker's replica: up to the log's end.
     Follower {
-        /// Its node id.
         id: i32,
-        /// The registration under which it says it runs, -1 when it does not.
+        /// Its reported broker epoch, or -1.
         broker_epoch: i64,
-        /// The registration that the metadata knows.
+        /// Its registration in the metadata.
         registered: Option<Registration>,
-        /// When it asked, by the clock that never goes back.
+        /// The monotonic time of the request.
         monotonic_ms: i64,
     },
     /// The broker's own coordinators, while they load: up to the log's end.
@@ -42,7 +40,7 @@ pub(crate) enum Reader {
 }
 
 impl Reader {
-    /// What it waits for.
+    /// Returns the event that this reader waits for.
     pub(crate) fn news(&self) -> News {
         match self {
             Self::Consumer { .. } => News::Committed,
@@ -65,7 +63,7 @@ pub(crate) struct ReadRequest {
 }
 
 impl ReadRequest {
-    /// What it says of a follower, the registration that the metadata knows, and when it was asked.
+    /// Returns a follower's fetch state, registration and request time.
     fn of_follower(&self) -> Option<(FollowerFetch, Option<Registration>, i64)> {
         let Reader::Follower { id, broker_epoch, registered, monotonic_ms } = self.reader else {
             return None;
@@ -82,24 +80,22 @@ impl ReadRequest {
     }
 }
 
-/// What it reads, or why not.
 #[derive(Debug)]
 pub(crate) struct PartitionRead {
     pub(crate) error: ErrorCode,
     pub(crate) high_watermark: i64,
-    /// Everything before it is committed, and so is how its transactions ended.
     pub(crate) last_stable_offset: i64,
     pub(crate) log_start_offset: i64,
     pub(crate) slice: LogSlice,
-    /// Transactions that were aborted and may have records in the slice; for readers that leave them out.
+    /// Aborted transactions that may overlap the slice, for `read_committed` readers.
     pub(crate) aborted: Vec<AbortedTransaction>,
-    /// More is there than it was given room for.
+    /// Whether more data is available beyond the size limit.
     pub(crate) has_more: bool,
-    /// Where the reader's log departs from ours.
+    /// Where the reader's log diverges from ours.
     pub(crate) diverging: Option<Divergence>,
-    /// Leader and epoch, for a client that asked the wrong one.
+    /// The leader hint: id and epoch.
     pub(crate) leader: Option<(i32, i32)>,
-    /// The disk would have to be waited for: ask again from a thread that may block.
+    /// Whether the read needs disk I/O and must be retried on a blocking thread.
     pub(crate) must_block: bool,
 }
 
@@ -121,8 +117,8 @@ impl PartitionRead {
 }
 
 impl PartitionRead {
-    /// Takes what the log gave, and looks up which transactions in it were aborted, where that is asked for. `false`: the disk would have
-    /// to be waited for.
+    /// Stores a log read and, if requested, its aborted transactions. Returns `false` if that would
+    /// block.
     fn take(
         &mut self,
         read: Read,
@@ -151,21 +147,20 @@ impl PartitionRead {
     }
 }
 
-/// What ListOffsets may ask.
+/// A ListOffsets query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OffsetQuery {
     Earliest,
     Latest,
-    /// The record with the largest timestamp.
     MaxTimestamp,
-    /// The first record not older than this, ms since 1970.
+    /// The first record at or after this Unix time in milliseconds.
     AtTime(i64),
 }
 
 impl Partition {
-    /// Reads batches. Locks: the partition's, for a lookup in memory. A tail read costs no system call; a cold one a few
-    /// `pread`s of index and headers, outside the lock, and leaves the data to `sendfile`. With `cached` it never
-    /// waits for the disk.
+    /// Reads batches. Locks: the partition's, for a lookup in memory. A tail read costs no system
+    /// call; a cold one a few `pread`s of index and headers, outside the lock, and leaves the data
+    /// to `sendfile`. With `cached` it never waits for the disk.
     pub(crate) fn read(&self, request: &ReadRequest, cached: bool) -> PartitionRead {
         let (read, aborted, mut out) = {
             let inner = self.inner.lock();
@@ -206,23 +201,23 @@ impl Partition {
         match read.and_then(|read| out.take(read, aborted, cached)) {
             Ok(is_complete) => out.must_block = !is_complete,
             Err(error) => {
-                // Without the list of what was aborted the records must not be seen.
+                // The records must not be returned without the aborted transaction list.
                 (out.error, out.slice) = (self.read_failed(&error), LogSlice::default());
             }
         }
         out
     }
 
-    /// Whether a follower may fetch so; takes nothing of what its fetch says.
+    /// Validates a follower fetch without recording it.
     ///
     /// # Errors
-    /// Why it must not.
+    /// If the follower may not fetch.
     pub(crate) fn admit_follower(&self, request: &ReadRequest) -> Result<(), ServeError> {
         let Some((fetch, registered, _)) = request.of_follower() else { return Ok(()) };
         self.inner.lock().replica.admit_fetch(&fetch, registered).map(|_| ())
     }
 
-    /// Takes a follower's fetch as its state: once a fetch, before it is read for.
+    /// Updates follower state. Call once per fetch, before reading.
     ///
     /// # Errors
     /// As [`Partition::admit_follower`].
@@ -244,7 +239,7 @@ impl Partition {
         Ok(noted)
     }
 
-    /// An answer without records: how far they are committed, and how far it is decided which of them are to be seen.
+    /// Returns only the high watermark and last stable offset.
     pub(crate) fn read_nothing(&self) -> PartitionRead {
         let replica = &self.inner.lock().replica;
         PartitionRead {
@@ -255,13 +250,12 @@ impl Partition {
         }
     }
 
-    /// A follower is being answered, and told the high watermark.
+    /// Records the high watermark sent to a follower.
     pub(crate) fn told_follower(&self, id: i32, high_watermark: i64) {
         self.inner.lock().replica.told(id, high_watermark);
     }
 
-    /// Replicas other than the leader that could serve a consumer at `offset`: in sync, and known to hold it (KIP-392). Node
-    /// id and how far they are.
+    /// Returns the id and end offset of each in-sync follower that has `offset` (KIP-392).
     pub(crate) fn read_replicas(&self, offset: i64) -> Vec<(i32, i64)> {
         self.inner.lock().replica.read_replicas(offset)
     }
@@ -283,16 +277,16 @@ impl Partition {
         }
     }
 
-    /// Whether the disk has failed a read since this was asked last.
+    /// Returns and clears the read failure flag.
     pub(super) fn take_read_failure(&self) -> bool {
         self.read_failed.load(Ordering::Relaxed) && self.read_failed.swap(false, Ordering::Relaxed)
     }
 
-    /// Whole batches from `offset` on as one piece, up to the log's end, for the broker's own loading under the leadership of this
-    /// epoch. Empty at the end. Blocks.
+    /// Reads whole batches from `offset`, including uncommitted ones, for a loading coordinator.
+    /// Empty at the log end. Blocks.
     ///
     /// # Errors
-    /// The error code of a failed read; another epoch: the end that a follower sees need not be that of what is committed.
+    /// If the read fails or the leader epoch changed, since a follower may lack committed records.
     pub(crate) fn read_own(
         &self,
         offset: i64,
@@ -311,18 +305,16 @@ impl Partition {
         join(&read.slice)
     }
 
-    /// Where the log starts.
     pub(crate) fn start_offset(&self) -> i64 {
         self.inner.lock().replica.log().start_offset()
     }
 
-    /// The end of what this replica knows to be committed.
     pub(crate) fn high_watermark(&self) -> i64 {
         self.inner.lock().replica.high_watermark().offset
     }
 
-    /// Answers ListOffsets: offset, timestamp, leader epoch. `committed_only`: the end is the last stable offset. May block for all but earliest and latest; `None`: no such
-    /// record.
+    /// Answers ListOffsets: offset, timestamp, leader epoch. `committed_only`: the end is the last
+    /// stable offset. May block for all but earliest and latest; `None`: no such record.
     ///
     /// # Errors
     /// The error code for the client.
@@ -380,7 +372,8 @@ impl Partition {
         Ok(found.map(|found| (found.epoch, found.end_offset)))
     }
 
-    /// Moves the log's start to `offset` (-1: to the high watermark) and returns it. The caller makes it durable.
+    /// Moves the log's start to `offset` (-1: to the high watermark) and returns it. The caller
+    /// makes it durable.
     ///
     /// # Errors
     /// OFFSET_OUT_OF_RANGE past the high watermark; POLICY_VIOLATION on a topic that only compacts.
@@ -396,7 +389,7 @@ impl Partition {
             return Err(ErrorCode::POLICY_VIOLATION);
         }
         let start = inner.replica.log_mut().advance_start(wanted);
-        // Followers hear of it at once; they answer by their next fetch.
+        // Wake followers immediately. Their next fetch acknowledges the new start.
         let mut wakeups = Wakeups::default();
         inner.waiters.told(News::Grown, &mut wakeups);
         drop(inner);
@@ -404,8 +397,8 @@ impl Partition {
         Ok(start)
     }
 
-    /// Waits until records before `start` are gone from all replicas that `counts` is true of; gives the low watermark then.
-    /// `counts` is asked again now and then: who has died is not waited for.
+    /// Waits until all replicas selected by `counts` have reached log start `start`, and returns
+    /// the low watermark. Re-evaluates `counts` periodically to skip dead replicas.
     ///
     /// # Errors
     /// NOT_LEADER_OR_FOLLOWER when the leadership ends meanwhile.
@@ -416,7 +409,7 @@ impl Partition {
     ) -> Result<i64, ErrorCode> {
         loop {
             let mut moved = std::pin::pin!(self.starts.notified());
-            // Before the look: what comes in between is not missed.
+            // Register before checking, so that no wakeup is lost.
             moved.as_mut().enable();
             let low = self.inner.lock().replica.low_watermark(&counts);
             let low = low.ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
@@ -449,8 +442,8 @@ pub(super) fn join(slice: &LogSlice) -> Result<Bytes, ErrorCode> {
     Ok(out.freeze())
 }
 
-/// What of a fetch is asked of one partition when `used` bytes are taken. The first one with records returns a batch
-/// even above all limits (KIP-74): a client must be able to get past it.
+/// Builds one partition's read, given the bytes `used` so far. The first with records returns a
+/// batch even above the limits, so that clients make progress (KIP-74).
 pub(crate) fn part(
     wanted: &FetchPartition,
     reader: Reader,

@@ -1,14 +1,14 @@
 //! All partitions of this broker.
 //!
-//! Makes the partitions what a metadata image says.
+//! Applies a metadata image to the partitions.
 //!
-//! Opens the partitions that this broker is to have, and passes on to those that are open what has changed.
+//! Opens assigned partitions and updates those already open.
 //!
-//! What becomes of replicas whose log directory has failed.
+//! Handling of replicas in failed log directories.
 //!
-//! In which log directory a replica's log is opened, made and removed.
+//! Selects the log directory for opening, creating and removing logs.
 //!
-//! What the start finds in the log directories.
+//! The startup scan of the log directories.
 
 #[cfg(test)]
 mod change_tests;
@@ -45,7 +45,7 @@ use crate::throttle::{Marks, Throttles};
 pub(super) use view::Slot;
 pub(crate) use view::{HostedTopic, PartitionsView};
 
-/// The partitions of this broker, kept as the metadata image says.
+/// This broker's partitions, kept in sync with the metadata image.
 #[derive(Debug)]
 pub(crate) struct Partitions {
     pub(super) node_id: i32,
@@ -56,22 +56,22 @@ pub(crate) struct Partitions {
     metrics: Arc<Metrics>,
     throttles: Throttles,
     view: RwLock<Arc<PartitionsView>>,
-    /// The image that was applied last; the lock makes one image be applied at a time.
+    /// The last applied image. The lock serializes updates.
     applied: Mutex<Arc<MetadataImage>>,
-    /// Replicas whose logs were found to be gone, and how often they have withdrawn without a decision.
+    /// Replicas with lost logs, and their counts of unanswered withdrawals.
     pub(super) undecided: Mutex<BTreeMap<(Uuid, i32), u32>>,
-    /// Raised with every image that was applied.
+    /// Incremented for every applied image.
     changes: watch::Sender<u64>,
-    /// A follower has become fit to join the in-sync replicas of some partition.
+    /// Notified when a follower of any partition can join the ISR.
     isr_wanted: Notify,
 }
 
-/// Threads that open logs at the start, a processor: they mostly wait for the disk.
+/// Log loading threads per CPU. They mostly wait for the disk.
 const OPENERS_PER_CPU: usize = 2;
-/// This few partitions are opened without threads.
+/// Up to this many partitions are opened without extra threads.
 const OPEN_INLINE: usize = 4;
 
-/// A partition as the image says that it should be: topic, what is hosted of it so far, settings, index.
+/// A desired partition: topic, currently hosted state, settings and index.
 type Wanted<'a> = (&'a Arc<TopicImage>, Option<&'a Arc<HostedTopic>>, &'a Arc<TopicSettings>, i32);
 
 impl Partitions {
@@ -99,7 +99,7 @@ impl Partitions {
         }
     }
 
-    /// Says when an image has been applied, or a replica has moved to another log directory.
+    /// Subscribes to applied images and log directory moves.
     pub(crate) fn changes(&self) -> watch::Receiver<u64> {
         self.changes.subscribe()
     }
@@ -113,29 +113,27 @@ impl Partitions {
         &self.isr_wanted
     }
 
-    /// Counts what lacks in-sync replicas, for the metrics.
+    /// Updates the under-replicated partitions metric.
     pub(crate) fn count_under_replicated(&self) {
         let view = self.view();
         let lacking = view.online().filter(|partition| partition.is_under_replicated());
         self.metrics.under_replicated.set(lacking.count() as i64);
     }
 
-    /// How fast replicas that are not in sync are filled.
     pub(crate) fn throttles(&self) -> &Throttles {
         &self.throttles
     }
 
-    /// Wall clock, ms since 1970.
+    /// Returns Unix time in milliseconds.
     pub(super) fn now_ms(&self) -> i64 {
         self.clock.now_ms()
     }
 
-    /// The directories that hold the logs.
     pub(crate) fn directories(&self) -> &Directories {
         &self.directories
     }
 
-    /// All topics as of now.
+    /// Returns a snapshot of all topics.
     pub(crate) fn view(&self) -> Arc<PartitionsView> {
         Arc::clone(&self.view.read())
     }
@@ -150,22 +148,23 @@ impl Partitions {
         topic.partition(index).cloned()
     }
 
-    /// Makes the partitions what `image` says: opens new logs, passes on leaders and configs, removes what was deleted.
-    /// Blocks on the disk. A log that cannot be opened leaves its partition offline; the others go on.
+    /// Applies `image`: opens new logs, updates leaders and configs, and removes deleted replicas.
+    /// Blocks on disk. A log that fails to open takes only its partition offline.
     pub(crate) fn apply(&self, image: &Arc<MetadataImage>) {
         self.apply_over(&mut self.applied.lock(), image);
     }
 
-    /// Runs `work` while no image is applied: no log is opened or removed meanwhile. The caller has no partition's lock.
+    /// Runs `work` exclusively of image application, so no log is opened or removed. The caller
+    /// must not hold a partition lock.
     pub(super) fn between_images(&self, work: impl FnOnce()) {
         let _applying = self.applied.lock();
         work();
     }
 
-    /// Opens what could not be opened for want of room or descriptors, and what has withdrawn since. Blocks on the disk.
+    /// Opens logs that lacked space or descriptors, or have since withdrawn. Blocks on disk.
     pub(super) fn reopen(&self) {
         let mut applied = self.applied.lock();
-        // Under the lock: an image that is being applied may just have found none.
+        // Check under the lock, since a concurrent apply may just have failed to open a log.
         if self.view().unopened().next().is_some() {
             let image = Arc::clone(&applied);
             self.apply_over(&mut applied, &image);
@@ -178,7 +177,7 @@ impl Partitions {
         let limit = "replica.alter.log.dirs.io.max.bytes.per.second";
         self.moves.limit(self.configs.broker_long(image, limit));
         let changes = image.topics().changes_since(applied.topics());
-        // First of all: a topic that was deleted and made anew since the last image opens its logs in the same places.
+        // Remove first, because a recreated topic reuses the same paths.
         self.remove_what_leaves(&old, &changes, image);
         let mut next = PartitionsView::clone(&old);
         for change in &changes {
@@ -201,7 +200,7 @@ impl Partitions {
         self.begin_left_moves();
     }
 
-    /// Lets requests see other partitions from now on.
+    /// Publishes a new view to requests.
     fn publish(&self, next: PartitionsView) {
         let (online, offline) = next.counts();
         self.metrics.partitions.set(online as i64);
@@ -219,8 +218,8 @@ impl Partitions {
         [Broker(None), Broker(Some(self.node_id))].iter().any(|r| old.configs(r) != new.configs(r))
     }
 
-    /// Ends and removes replicas that are not this node's any more: topics that were deleted, and replicas that other nodes have. The
-    /// view still has them, and they answer that they do not lead.
+    /// Stops and removes deleted or reassigned replicas. They stay in the current view and return a
+    /// not-leader error.
     fn remove_what_leaves(
         &self,
         old: &PartitionsView,
@@ -283,7 +282,7 @@ impl Partitions {
                 .collect();
             let mut slots = Vec::with_capacity(partitions.len());
             for (thread, chunk) in chunks {
-                // A panic in a thread is a bug; doing its share here shows it again where it can be seen.
+                // If a thread panicked, rerun its chunk here to surface the bug.
                 slots.extend(thread.join().unwrap_or_else(|_| host_some(chunk)));
             }
             slots
@@ -364,20 +363,21 @@ impl Partitions {
                         Slot::NoRoom
                     }
                     OpenError::Disk(error) if error.leaves_in_doubt() => {
-                        // As with any other write that fails, nothing is written there until the next start, which begins with what is
-                        // on the disk.
+                        // As with any failed write, the directory stays unwritable until restart.
                         home.gate.refused(&error);
                         Slot::Offline
                     }
-                    // What cannot be read, or makes no sense, concerns this partition alone; the log says what it is.
+                    // An unreadable or corrupt log affects only this partition. The cause is
+                    // logged.
                     _ => Slot::Offline,
                 }
             }
         }
     }
 
-    /// Takes the replicas offline whose log directory has failed since, so that others take over ([`crate::partition::withdrawals`]).
-    /// Where it is the first one the process ends, and does it for all.
+    /// Takes replicas in newly failed directories offline so that others take over
+    /// ([`crate::partition::withdrawals`]). A failure of the first directory stops the process
+    /// instead.
     pub(in crate::partition) fn close_failed(&self) {
         self.metrics.offline_log_dirs.set(self.directories.offline() as i64);
         let _applying = self.applied.lock();
@@ -414,8 +414,8 @@ impl Partitions {
         home.has_failed() && !Arc::ptr_eq(&home, self.directories.first())
     }
 
-    /// Gives directories to the replicas that have none yet, before their logs are made. One whose log was in a directory that is gone has
-    /// to withdraw first.
+    /// Assigns directories to unplaced replicas before their logs are created. A replica whose
+    /// directory is gone must withdraw first.
     fn give_places(&self, work: &[(&Arc<TopicImage>, Option<&Arc<HostedTopic>>)]) {
         let mut new = Vec::new();
         for (topic, known) in work {
@@ -439,7 +439,7 @@ impl Partitions {
         }
     }
 
-    /// The directory in which the replica's log is to be opened; otherwise what the replica is meanwhile.
+    /// Returns the directory in which to open the log, or else the replica's interim state.
     fn home_of(&self, key: &Key) -> Result<&Arc<Directory>, Slot> {
         let place = self.directories.place(key).ok_or(Slot::NoRoom)?;
         match self.directories.at(place) {
@@ -477,11 +477,11 @@ impl Partitions {
         self.directories.forget(&keys);
     }
 
-    /// Puts folders aside that belong to no topic of `image`, or to other nodes: of topics that were deleted while this node was
-    /// down, also when there are others of the same names by now, or of a metadata log that was replaced. Their records stay on disk,
-    /// and the checkpoint files say nothing of them any more. A folder that cannot be renamed concerns nobody else.
+    /// Sets aside stray partition directories, left by topics deleted or recreated during downtime,
+    /// reassignments or a replaced metadata log. Their data stays on disk and their checkpoint
+    /// entries are removed. A failed rename affects no other partition.
     ///
-    /// Of several log directories it finds out which has the log of each replica; where two have one, the other is put aside as well.
+    /// With several log directories, also locates each replica and sets aside duplicates.
     pub(crate) fn put_strays_aside(&self, image: &MetadataImage) -> Result<(), DiskError> {
         let mut found: HashMap<Key, Vec<usize>> = HashMap::new();
         for (at, directory) in self.directories.open().iter().enumerate() {
@@ -508,8 +508,8 @@ impl Partitions {
             let Some(topic) = image.topic_by_id(&key.0) else { return false };
             let holds =
                 |at: usize| self.directories.open()[at].log_dir.holds_records(&topic.name, key.1);
-            // Of a replica that nobody counts on, what is in the folder is worth more than what was noted: another disk was in this
-            // one's place for a while.
+            // For a non-essential replica, prefer the data on disk over the recorded placement,
+            // since the disk may have been swapped temporarily.
             let counts = topic.partition(key.1).is_some_and(|of| counts_on(of, self.node_id));
             !counts && !holds(noted) && holds(other)
         };
@@ -527,7 +527,7 @@ impl Partitions {
         Ok(())
     }
 
-    /// Removes the copies of logs that were to move to this directory, and has them begun anew.
+    /// Deletes this directory's incomplete future logs and queues their moves again.
     fn find_left_moves(&self, directory: &Arc<Directory>) {
         match directory.log_dir.remove_futures() {
             Ok(futures) => {
@@ -541,7 +541,7 @@ impl Partitions {
         }
     }
 
-    /// Puts one directory's strays aside and gives its other folders.
+    /// Sets aside one log directory's strays and returns its remaining partitions.
     fn take_stock(
         &self,
         directory: &Arc<Directory>,
@@ -562,7 +562,7 @@ impl Partitions {
         Ok(here)
     }
 
-    /// All replicas of this node, with the directories that have a folder of theirs, or should have one.
+    /// Returns each local replica with the log directories that have, or should have, its log.
     fn replicas_with(
         &self,
         image: &MetadataImage,
@@ -576,7 +576,7 @@ impl Partitions {
                 }
                 let mut folders = found.remove(&(topic.id, index)).unwrap_or_default();
                 let first = &self.directories.first().log_dir;
-                // Its log was there and is gone, which it has to say before it gets another one.
+                // The log is lost, which must be reported before it is recreated.
                 if folders.is_empty() && first.has_lost(&topic.name, index).unwrap_or(false) {
                     folders.push(0);
                 }
@@ -587,7 +587,8 @@ impl Partitions {
     }
 }
 
-/// The topics of `image` that are new or have changed, and those that have logs to open yet; sorted by name.
+/// The topics of `image` that are new or have changed, and those that have logs to open yet; sorted
+/// by name.
 fn changed_or_unopened<'a>(
     old: &PartitionsView,
     changes: &[TopicChange<'a>],
@@ -600,7 +601,7 @@ fn changed_or_unopened<'a>(
     topics
 }
 
-/// A topic's rules as they hold for one of its partitions.
+/// Returns one partition's effective replication settings.
 fn rules(settings: &TopicSettings, partition: &PartitionImage) -> Rules {
     let configured = settings.rules.min_insync_replicas;
     Rules { min_insync_replicas: partition.effective_min_isr(configured), ..settings.rules }

@@ -16,10 +16,9 @@ use protocol::{ErrorCode, Str, Uuid};
 
 use super::{Directory, Partitions};
 
-/// What is in one directory, by topic.
+/// One directory's partitions, by topic.
 type Content = HashMap<Str, Vec<DescribeLogDirsPartition>>;
 
-/// What is asked for of this broker's log directories.
 pub(crate) fn log_dirs(
     partitions: &Partitions,
     request: &DescribeLogDirsRequest,
@@ -87,14 +86,14 @@ fn offline(name: &str) -> DescribeLogDirsResult {
     }
 }
 
-/// Bytes of the volume, and those that are free.
+/// Returns the volume's total and free bytes.
 pub(crate) fn disk_space(dir: &Path) -> Option<(i64, i64)> {
     let volume = rustix::fs::statvfs(dir).ok()?;
     let bytes = |blocks: u64| i64::try_from(blocks.saturating_mul(volume.f_frsize)).ok();
     Some((bytes(volume.f_blocks)?, bytes(volume.f_bavail)?))
 }
 
-/// What this broker has measured.
+/// Returns this broker's measurements.
 pub(crate) fn traffic(partitions: &Partitions) -> PartitionTrafficResponse {
     let mut topics: HashMap<Uuid, Vec<PartitionTrafficPartition>> = HashMap::new();
     for partition in partitions.view().online() {

@@ -11,7 +11,7 @@ use storage::log::CompactionRules;
 use crate::config::Configs;
 use crate::throttle::ThrottledReplicas;
 
-/// Least `segment.bytes` that is kept to: smaller ones would make a file for every few batches.
+/// Lower bound on `segment.bytes`, to avoid a file for every few batches.
 const MIN_SEGMENT_BYTES: i64 = 1024;
 /// A position in a segment is a 31-bit number in its index.
 const MAX_SEGMENT_BYTES: i64 = i32::MAX as i64;
@@ -30,19 +30,19 @@ pub(crate) struct TopicSettings {
     pub(crate) timestamp_after_max_ms: i64,
     /// `compression.type`; `None` is `producer`.
     pub(crate) compression: Option<Compression>,
-    /// `compression.gzip.level` or `compression.zstd.level`; `None` is the codec's own.
+    /// `compression.gzip.level` or `compression.zstd.level`. `None` is the codec's default.
     pub(crate) compression_level: Option<i32>,
-    /// `segment.jitter.ms`: segments are closed so much earlier at most.
+    /// `segment.jitter.ms`: the maximum time by which a segment rolls early.
     pub(crate) segment_jitter_ms: i64,
     /// `flush.messages`.
     pub(crate) flush_messages: i64,
     /// `flush.ms`.
     pub(crate) flush_ms: u64,
-    /// `log.check.compressed.batches`: their records are looked at one by one, too.
+    /// `log.check.compressed.batches`: whether to validate each compressed record.
     pub(crate) check_compressed: bool,
     /// `cleanup.policy` holds `compact`: records need keys.
     pub(crate) compacted: bool,
-    /// When that is done; `None` for a topic that is not compacted.
+    /// Compaction settings, or `None` if the topic is not compacted.
     pub(crate) compaction: Option<CompactionRules>,
     pub(crate) rules: Rules,
     /// `leader.replication.throttled.replicas`.
@@ -52,13 +52,12 @@ pub(crate) struct TopicSettings {
 }
 
 impl TopicSettings {
-    /// How long compaction keeps what says that a record is deleted.
+    /// Returns how long compaction retains tombstones.
     pub(crate) fn delete_retention_ms(&self) -> i64 {
         self.compaction.map_or(i64::MAX, |rules| rules.delete_retention_ms)
     }
 
-    /// What holds for a topic as of `image`. Values were checked when they were set; numbers are kept in the range that
-    /// a log can use all the same.
+    /// Returns a topic's effective settings, clamped to the ranges that a log supports.
     pub(crate) fn of(configs: &Configs, image: &MetadataImage, topic: &TopicImage) -> Self {
         let long = |key: &str| configs.topic_long(image, topic, key);
         let text = |key: &str| configs.topic(image, topic, key);
@@ -96,7 +95,7 @@ impl TopicSettings {
             timestamp_after_max_ms: long("message.timestamp.after.max.ms"),
             compression,
             compression_level: match compression {
-                // -1 is the codec's own.
+                // -1 selects the codec's default.
                 Some(Compression::Gzip) => {
                     i32::try_from(long("compression.gzip.level")).ok().filter(|level| *level > 0)
                 }
@@ -120,16 +119,17 @@ impl TopicSettings {
                 flush_before_ack: flush_messages == 1
                     || configs.broker_bool(image, "log.flush.before.ack"),
                 max_lag_ms: configs.static_long("replica.lag.time.max.ms"),
-                // It may have been, under another policy: gaps stay.
+                // An earlier policy may have compacted the log and left gaps.
                 compacted: true,
             },
         }
     }
 
-    /// The log's settings in one partition. Each partition closes its segments earlier by a time of its own, so that those that were
-    /// made together do not all do it at once.
+    /// Returns a partition's log config, with per-partition jitter so that segments do not all roll
+    /// together.
     pub(crate) fn log_of(&self, (topic_id, index): (Uuid, i32)) -> LogConfig {
-        // The same for all segments of a partition: none may be left with next to no time.
+        // The jitter applies to all of a partition's segments, so cap it to keep them from being
+        // tiny.
         let most = self.segment_jitter_ms.min(self.log.segment_ms / 2);
         if most <= 0 {
             return self.log.clone();
@@ -173,7 +173,7 @@ impl Default for TopicSettings {
 const INTERNAL_TOPICS: [&str; 3] =
     [groups::OFFSETS_TOPIC, transactions::TRANSACTIONS_TOPIC, "__share_group_state"];
 
-/// Whether clients may neither write to a topic of this name nor create it by asking for it.
+/// Returns whether the topic is internal, so that clients cannot write or auto-create it.
 pub(crate) fn is_internal(topic: &str) -> bool {
     INTERNAL_TOPICS.contains(&topic)
 }
@@ -186,7 +186,7 @@ mod tests {
 
     use super::*;
 
-    /// What holds for a topic whose own configs and whose broker's properties are these.
+    /// Builds settings from topic configs and broker properties.
     fn settings(topic: &[(&str, &str)], broker: &[(&str, &str)]) -> TopicSettings {
         let owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
         let properties: BTreeMap<_, _> = broker.iter().map(owned).collect();
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn flushes_come_as_the_topic_or_else_the_broker_says() {
+    fn flush_settings_fall_back_to_broker() {
         let broker = [
             ("log.flush.before.ack", "false"),
             ("log.flush.interval.messages", "5"),
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn each_codec_has_its_own_level() {
+    fn compression_level_is_per_codec() {
         let levels = [("compression.gzip.level", "9"), ("compression.zstd.level", "-5")];
         let level = |codec| {
             settings(&[levels[0], levels[1], ("compression.type", codec)], &[]).compression_level
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn partitions_close_their_segments_at_times_of_their_own() {
+    fn segment_jitter_differs_per_partition() {
         let topic = [("segment.ms", "1000"), ("segment.jitter.ms", "100")];
         let times = |settings: &TopicSettings| -> BTreeSet<i64> {
             (0..50).map(|index| settings.log_of((Uuid([1; 16]), index)).segment_ms).collect()

@@ -14,11 +14,11 @@ use super::waiters::CommitWait;
 /// Longest wait for a marker to be committed: the coordinator sends it again then.
 const MARKER_TIMEOUT: Duration = Duration::from_secs(25);
 
-/// What ends the transaction of a producer in a partition.
+/// A transaction marker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Marker {
     pub(crate) producer_id: i64,
-    /// From `transaction_version` 2 on the one after that of the records.
+    /// From `transaction_version` 2, one above the epoch of the records.
     pub(crate) producer_epoch: i16,
     /// Leader epoch of the coordinator's partition of `__transaction_state`.
     pub(crate) coordinator_epoch: i32,
@@ -27,10 +27,10 @@ pub(crate) struct Marker {
 }
 
 impl Partitions {
-    /// Writes a marker to a partition that is led here, and gives its offset when it is committed.
+    /// Writes a marker to a partition led here and returns its offset once committed.
     ///
     /// # Errors
-    /// Why it is not written, or not known to be committed.
+    /// If the write fails or is not known to be committed.
     pub(crate) async fn write_marker(
         &self,
         topic: &str,
@@ -47,9 +47,9 @@ impl Partitions {
 }
 
 impl Partition {
-    /// Begins to verify that a producer's transaction takes part in this partition: before its coordinator is asked, and before the
-    /// first batch is appended, which has to show what is returned. `None`: the transaction runs here already. `is_epoch_raised`: the
-    /// producer gets a new epoch with each transaction.
+    /// Starts a verification before the coordinator is queried. The transaction's first append must
+    /// present the result. Returns `None` if it is already open here. `is_epoch_raised` is whether
+    /// the producer's epoch is bumped per transaction.
     ///
     /// # Errors
     /// NOT_LEADER_OR_FOLLOWER, INVALID_PRODUCER_EPOCH.
@@ -69,13 +69,12 @@ impl Partition {
         begun.map_err(|error| sequence_error(&error))
     }
 
-    /// Appends a batch of the broker's own (a coordinator's), as under acks=all: `wait` is over when it is committed. It was decided
-    /// under this leader epoch, and is refused under another. If it belongs to a transaction, its producer's epoch is looked at, its
-    /// sequence numbers are not.
+    /// Appends a coordinator's batch with acks=all, fenced by the leader epoch. `wait` completes on
+    /// commit. A transactional batch is checked for producer epoch but not sequence.
     ///
     /// # Errors
-    /// As for a client's produce; INVALID_PRODUCER_EPOCH; INVALID_TXN_STATE when neither the transaction runs here nor the
-    /// verification holds.
+    /// As for a produce, plus INVALID_PRODUCER_EPOCH, or INVALID_TXN_STATE if the transaction is
+    /// neither open nor verified.
     pub(crate) fn append_own(
         self: &Arc<Self>,
         batch: &Batch,
@@ -92,7 +91,7 @@ impl Partition {
         })
     }
 
-    /// Appends a marker; `wait` is over when it is committed.
+    /// Appends a marker. `wait` completes on commit.
     fn append_marker(
         self: &Arc<Self>,
         marker: &Marker,
@@ -113,7 +112,7 @@ impl Partition {
         })
     }
 
-    /// The producers that have an id, as this replica knows them.
+    /// Returns this replica's producer state.
     pub(crate) fn producers(&self) -> Vec<ProducerState> {
         self.inner.lock().replica.log().producers().states().collect()
     }

@@ -1,7 +1,7 @@
-//! Who waits for a partition: produces for their records to be committed, fetches for records to come.
+//! Partition waiters: produce requests waiting for a commit, and fetches waiting for records.
 //!
-//! A wait belongs to one request over any number of partitions. Partitions hold it in their lists and report to it; the
-//! connection's task awaits it. Nobody polls.
+//! A wait spans all partitions of one request. The partitions notify it and the connection's task
+//! awaits it, without polling.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
@@ -22,11 +22,11 @@ pub(crate) struct CommitWait {
     parts: Mutex<Parts>,
 }
 
-/// How the parts of a produce have ended so far.
+/// The results so far of a produce request's partitions.
 #[derive(Debug, Clone, Default)]
 struct Parts {
     committed: Vec<usize>,
-    /// Those whose partition ended the wait: a disk error, another leader, the end of the topic.
+    /// Parts that failed due to a disk error, leader change or topic deletion.
     failed: Vec<(usize, ErrorCode)>,
 }
 
@@ -35,7 +35,7 @@ impl CommitWait {
         Arc::default()
     }
 
-    /// How it ended, once each partition has committed or failed, also before anybody waits.
+    /// Returns the outcome if every partition has committed or failed, without waiting.
     pub(crate) fn outcome(&self) -> Option<CommitOutcome> {
         let is_over = self.remaining.load(Ordering::Acquire) == 0;
         is_over.then(|| self.so_far(false))
@@ -50,7 +50,7 @@ impl CommitWait {
         .await
     }
 
-    /// As [`CommitWait::ended`], but no longer than this.
+    /// Like [`CommitWait::ended`], with a timeout.
     pub(crate) async fn ended_within(&self, timeout: Duration) -> CommitOutcome {
         let ended = tokio::time::timeout(timeout, self.ended()).await;
         ended.unwrap_or_else(|_| self.so_far(true))
@@ -60,7 +60,7 @@ impl CommitWait {
         CommitOutcome { parts: self.parts.lock().clone(), timed_out }
     }
 
-    /// What this part waits for is committed already.
+    /// Marks a part as already committed.
     pub(super) fn record_committed(&self, part: usize) {
         self.parts.lock().committed.push(part);
     }
@@ -82,7 +82,7 @@ impl CommitWait {
     }
 }
 
-/// How a wait for commits ended. Only a [`CommitWait`] that is over gives one, so whoever needs it to answer cannot answer early.
+/// The result of a finished [`CommitWait`]. Requiring this type prevents responding early.
 #[derive(Debug)]
 pub(crate) struct CommitOutcome {
     parts: Parts,
@@ -90,7 +90,7 @@ pub(crate) struct CommitOutcome {
 }
 
 impl CommitOutcome {
-    /// Why a part is not known to be committed: what its partition said, or REQUEST_TIMED_OUT when the time was up before.
+    /// Returns a part's error, or REQUEST_TIMED_OUT if it was still pending.
     pub(crate) fn failure(&self, part: usize) -> Option<ErrorCode> {
         if let Some((_, code)) = self.parts.failed.iter().find(|(failed, _)| *failed == part) {
             return Some(*code);
@@ -102,7 +102,7 @@ impl CommitOutcome {
     /// Whether all parts are committed.
     ///
     /// # Errors
-    /// Of the first that is not.
+    /// The error of the first uncommitted part.
     pub(crate) fn all(&self) -> Result<(), ErrorCode> {
         let first = self.parts.failed.first().map(|(_, code)| *code);
         first.or(self.timed_out.then_some(ErrorCode::REQUEST_TIMED_OUT)).map_or(Ok(()), Err)
@@ -121,7 +121,7 @@ impl FetchWait {
         Arc::default()
     }
 
-    /// Waits until a partition has news since the last call.
+    /// Waits until a partition has changed since the last call.
     pub(crate) async fn woken(&self) {
         poll_fn(|cx| {
             self.waker.register(cx.waker());
@@ -136,9 +136,9 @@ impl FetchWait {
     }
 }
 
-/// What a follower's fetch session hears from its partitions: which of them may have something for it.
+/// The queue of changed partitions in a follower's fetch session.
 ///
-/// A partition that nothing happens to is not looked at, however many of them a session has.
+/// Idle partitions are never scanned.
 #[derive(Debug, Default)]
 pub(crate) struct SessionNews {
     slots: Mutex<Vec<u32>>,
@@ -147,13 +147,13 @@ pub(crate) struct SessionNews {
 }
 
 impl SessionNews {
-    /// Waits until one has grown, or has changed its role, since the last call. A moved high watermark wakes nobody: it
-    /// goes along with what comes next.
+    /// Waits until a log grows or a role changes. High watermark updates do not wake it, and are
+    /// sent with the next response.
     pub(crate) async fn woken(&self) {
         self.wait.woken().await;
     }
 
-    /// The follower has left the session: wakes the fetch that waits in it.
+    /// Ends the session and wakes its waiting fetch.
     pub(crate) fn end(&self) {
         self.over.store(true, Ordering::Release);
         self.wait.wake();
@@ -164,13 +164,13 @@ impl SessionNews {
         self.over.load(Ordering::Acquire)
     }
 
-    /// Those with news since the last call, each once. Whoever takes them calls [`Watched::looked_at`] before it looks.
+    /// Drains the changed slots, each once. Call [`Watched::looked_at`] before reading each.
     pub(crate) fn take(&self) -> Vec<u32> {
         std::mem::take(&mut *self.slots.lock())
     }
 }
 
-/// A partition's place in a session. The partition forgets it when the session does.
+/// A partition's subscription in a session. Dropping it unsubscribes.
 #[derive(Debug)]
 pub(crate) struct Watched {
     news: Arc<SessionNews>,
@@ -183,7 +183,7 @@ impl Watched {
         Arc::new(Self { news: Arc::clone(news), slot, queued: AtomicBool::new(false) })
     }
 
-    /// What comes from now on is news again.
+    /// Re-arms change notification.
     pub(crate) fn looked_at(&self) {
         self.queued.store(false, Ordering::Release);
     }
@@ -195,26 +195,26 @@ impl Watched {
     }
 }
 
-/// A partition's lists. Under the partition's lock.
+/// A partition's waiters, guarded by the partition lock.
 #[derive(Debug, Default)]
 pub(super) struct Waiters {
-    /// Ascending by offset: an append waits for more than those before it. Bounded by connections times
-    /// requests in flight.
+    /// Ascending by offset: an append waits for more than those before it. Bounded by connections
+    /// times requests in flight.
     commits: VecDeque<(i64, Part)>,
-    /// Consumers: for the high watermark.
+    /// Consumers waiting for the high watermark.
     fetches: Vec<Weak<FetchWait>>,
-    /// Followers: for the log's end.
+    /// Followers waiting for appends.
     followers: Vec<Weak<FetchWait>>,
-    /// This node's own fetchers: for the disk.
+    /// Local fetchers waiting for a flush.
     flushes: Vec<Weak<FetchWait>>,
-    /// Followers' fetch sessions; they stay until they are dropped. At most a few a follower.
+    /// Followers' fetch sessions, kept until dropped. At most a few per follower.
     sessions: Vec<Weak<Watched>>,
 }
 
 /// A produce, and which part of it waits here.
 type Part = (Arc<CommitWait>, usize);
 
-/// What news a fetch waits for.
+/// The event that a fetch waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum News {
     Committed,
@@ -222,7 +222,7 @@ pub(crate) enum News {
     Flushed,
 }
 
-/// Whom to wake once the partition's lock is released.
+/// Waiters to wake after releasing the partition lock.
 #[derive(Debug, Default)]
 #[must_use]
 pub(super) struct Wakeups {
@@ -232,10 +232,10 @@ pub(super) struct Wakeups {
 }
 
 impl Waiters {
-    /// `wait` is over here when the high watermark reaches `offset`; `part` names this partition in its failures.
+    /// Completes `part` of `wait` when the high watermark reaches `offset`.
     pub(super) fn add_commit(&mut self, offset: i64, wait: &Arc<CommitWait>, part: usize) {
         wait.remaining.fetch_add(1, Ordering::AcqRel);
-        // A repeated batch may wait for less than those before it.
+        // A duplicate batch may wait for a lower offset than earlier entries.
         let at = match self.commits.back() {
             Some((last, _)) if *last > offset => {
                 self.commits.partition_point(|(wanted, _)| *wanted <= offset)
@@ -245,23 +245,23 @@ impl Waiters {
         self.commits.insert(at, (offset, (Arc::clone(wait), part)));
     }
 
-    /// `wait` is told once about the next news.
+    /// Registers `wait` for the next event only.
     pub(super) fn add_fetch(&mut self, wait: &Arc<FetchWait>, news: News) {
         let list = self.list(news);
-        // Those that gave up in the meantime must not pile up on a partition that nothing happens to.
+        // Prune abandoned waits, which would accumulate on an idle partition.
         list.retain(|other| other.strong_count() > 0);
         if !list.iter().any(|other| std::ptr::eq(other.as_ptr(), Arc::as_ptr(wait))) {
             list.push(Arc::downgrade(wait));
         }
     }
 
-    /// A session hears of all news from now on.
+    /// Subscribes a session to all events.
     pub(super) fn add_session(&mut self, watched: &Arc<Watched>) {
         self.sessions.retain(|other| other.strong_count() > 0);
         self.sessions.push(Arc::downgrade(watched));
     }
 
-    /// Queues this partition in all sessions; gives whom to wake.
+    /// Queues this partition in all sessions and collects their wakeups.
     fn tell_sessions(&self, wakeups: Option<&mut Wakeups>) {
         let told = self.sessions.iter().filter_map(Weak::upgrade);
         let waits = told.map(|watched| {
@@ -282,7 +282,7 @@ impl Waiters {
         }
     }
 
-    /// There is news for those who wait for no offset.
+    /// Wakes the fetches that wait for this event.
     pub(super) fn told(&mut self, news: News, wakeups: &mut Wakeups) {
         let list = self.list(news);
         if wakeups.fetches.is_empty() {
@@ -295,7 +295,7 @@ impl Waiters {
         }
     }
 
-    /// The high watermark has reached `offset`.
+    /// Completes the waits up to high watermark `offset`.
     pub(super) fn committed(&mut self, offset: i64) -> Wakeups {
         let mut wakeups =
             Wakeups { fetches: std::mem::take(&mut self.fetches), ..Wakeups::default() };
@@ -306,7 +306,7 @@ impl Waiters {
         wakeups
     }
 
-    /// Nothing will be committed any more.
+    /// Fails all waits with `code`.
     pub(super) fn fail(&mut self, code: ErrorCode) -> Wakeups {
         let mut wakeups = Wakeups {
             commits: self.commits.drain(..).map(|(_, part)| part).collect(),
@@ -358,7 +358,7 @@ mod tests {
     }
 
     #[test]
-    fn a_repeated_batch_waits_for_its_own_end() {
+    fn duplicate_batch_waits_for_original_offset() {
         let mut waiters = Waiters::default();
         let (first, repeated) = (CommitWait::new(), CommitWait::new());
         waiters.add_commit(9, &first, 0);
@@ -368,7 +368,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_is_of_its_part_alone() {
+    fn failure_affects_only_its_part() {
         let wait = CommitWait::new();
         let (mut a, mut b) = (Waiters::default(), Waiters::default());
         a.add_commit(5, &wait, 0);
@@ -382,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn what_failed_before_anybody_waits_is_not_committed() {
+    fn keeps_failure_reported_before_wait() {
         let (kept, lost) = (CommitWait::new(), CommitWait::new());
         let (mut a, mut b) = (Waiters::default(), Waiters::default());
         assert_eq!(failures(&kept), Some(vec![]), "nothing to wait for");
@@ -396,7 +396,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn when_the_time_is_up_only_what_is_committed_has_not_failed() {
+    async fn timeout_fails_uncommitted_parts() {
         let wait = CommitWait::new();
         let (mut a, mut b) = (Waiters::default(), Waiters::default());
         a.add_commit(5, &wait, 0);
@@ -410,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn followers_hear_of_growth_and_consumers_of_commits() {
+    fn appends_wake_followers_and_commits_wake_consumers() {
         let mut waiters = Waiters::default();
         let (follower, consumer) = (FetchWait::new(), FetchWait::new());
         waiters.add_fetch(&follower, News::Grown);
@@ -423,7 +423,7 @@ mod tests {
     }
 
     #[test]
-    fn a_session_hears_of_each_partition_once_and_is_woken_by_growth_alone() {
+    fn session_queues_partition_once_and_wakes_only_on_append() {
         let news = Arc::new(SessionNews::default());
         let (mut a, mut b) = (Waiters::default(), Waiters::default());
         let (first, second) = (Watched::new(&news, 0), Watched::new(&news, 1));
@@ -438,7 +438,7 @@ mod tests {
         }
         assert_eq!(news.woken().now_or_never(), Some(()));
         assert_eq!(news.take(), [1, 0]);
-        // Taken, but not looked at yet: what comes is seen when it is.
+        // Dequeued but not yet read, so the read will see this change.
         a.committed(4).wake();
         assert!(news.take().is_empty());
         first.looked_at();
@@ -450,7 +450,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fetch_is_woken_once_and_forgotten_when_it_gives_up() {
+    fn fetch_is_woken_once_and_pruned_when_dropped() {
         let mut waiters = Waiters::default();
         let wait = FetchWait::new();
         waiters.add_fetch(&wait, News::Committed);

@@ -1,14 +1,13 @@
-//! Withdrawals: this broker says of which replicas it cannot serve the logs, because they are gone, or cannot be opened or read. It
-//! proposes the in-sync replicas without itself.
+//! Withdrawals: the broker proposes an ISR without itself for logs that are lost or unreadable.
 //!
-//! Logs that are gone.
+//! Handling of lost logs.
 //!
-//! A folder that was removed by hand, as the message about a corrupt log advises, must not come back as an empty log that leads:
-//! the followers would truncate theirs to it. So the replica withdraws first ([`super::withdrawals`]), also where it is not in sync: an
-//! unclean election would take it for one that has records.
+//! A partition directory that was deleted manually, as advised for a corrupt log, must not return
+//! as an empty leader, or the followers would truncate to it. The replica first withdraws
+//! ([`super::withdrawals`]), even if out of sync, so that unclean elections know it is empty.
 //!
-//! What follows when a log directory takes no writes any more, or takes them again; and partitions that could not be opened for want of room
-//! or descriptors, once there are some.
+//! Reacts to log directory state changes, and retries opening partitions that lacked space or
+//! descriptors.
 
 use std::collections::btree_map::Entry;
 use std::sync::Arc;
@@ -26,17 +25,18 @@ use super::directories::Place;
 use super::hosted::Partition;
 use super::registry::{Partitions, Slot};
 
-/// After so many withdrawals without a decision, a replica that nobody counts on gets its empty log: controllers of older versions
-/// refuse them.
+/// Unanswered withdrawals after which a non-essential replica gets an empty log anyway. Older
+/// controllers reject them.
 const MAX_UNDECIDED: u32 = 5;
 
-/// Nobody says that descriptors are free again: it is looked so often.
+/// Polling interval, since nothing signals that descriptors are free again.
 const LOOK_INTERVAL: Duration = Duration::from_secs(5);
 
 impl Partitions {
-    /// The withdrawals that are due: of each replica whose log is gone, and of those that cannot be opened, or have failed a read as
-    /// leader, where another replica that is there has everything. (One that has failed a read follows then, and may lead again: the
-    /// disk may have failed for a moment.) So do those whose log directory is full while others are not.
+    /// Returns the pending withdrawals. They cover lost logs, replicas in a full directory while
+    /// others have space and, if another complete replica is online, logs that cannot be opened or
+    /// failed a leader read. After a read failure the replica follows and may lead again, since the
+    /// error may be transient.
     pub(crate) fn withdrawals(&self, image: &MetadataImage) -> Vec<PartitionProposal> {
         let mut due = Vec::new();
         for topic in self.view().topics() {
@@ -61,7 +61,8 @@ impl Partitions {
         due
     }
 
-    /// Whether a replica's log directory takes no writes. Where nothing takes any the heartbeats say it for all replicas.
+    /// Returns whether the replica's directory is unwritable. If all are, the heartbeat reports
+    /// that instead.
     fn is_closed(&self, partition: &Partition) -> bool {
         !partition.takes_writes() && !self.directories().are_offline()
     }
@@ -79,7 +80,7 @@ impl Partitions {
         counts && others_have_all(image, partition, id)
     }
 
-    /// Whether the log of a replica is gone from its directory and the controller does not know.
+    /// Returns whether a replica's log is lost and the controller has yet to be told.
     pub(super) fn has_lost(
         &self,
         log_dir: &LogDir,
@@ -87,7 +88,7 @@ impl Partitions {
         index: i32,
         partition: &PartitionImage,
     ) -> bool {
-        // What cannot be looked up cannot be opened either, which says why.
+        // If the lookup fails, opening fails too and reports the cause.
         let is_lost = || log_dir.has_lost(&topic.name, index).unwrap_or(false);
         let lost = self.reports_loss((topic.id, index), partition) && is_lost();
         if lost {
@@ -96,7 +97,7 @@ impl Partitions {
         lost
     }
 
-    /// The same of a replica whose whole directory is gone, as another disk is in its place.
+    /// Returns whether a log lost with its whole log directory has yet to be reported.
     pub(super) fn misses_log(
         &self,
         topic: &TopicImage,
@@ -121,8 +122,8 @@ impl Partitions {
         }
     }
 
-    /// Whether a replica without its log has to withdraw. The only replica may begin anew: nobody has more. But where a whole directory is
-    /// gone, it may come back.
+    /// Returns whether a replica without its log must withdraw. A sole replica may restart empty,
+    /// unless its whole log directory is missing and might return.
     pub(super) fn reports_loss(&self, key: (Uuid, i32), partition: &PartitionImage) -> bool {
         let is_known = || {
             let undecided = self.undecided.lock().get(&key).copied();
@@ -136,7 +137,7 @@ impl Partitions {
         may_be_elsewhere() && (counts_on(partition, self.node_id) || !is_known())
     }
 
-    /// Takes what became of a withdrawal.
+    /// Handles the outcome of a withdrawal.
     pub(crate) fn withdrawn(&self, of: &PartitionProposal, outcome: &IsrOutcome) {
         if let Some(count) = self.undecided.lock().get_mut(&(of.topic_id, of.partition)) {
             let is_decided = matches!(outcome, IsrOutcome::Decided { .. });
@@ -144,17 +145,17 @@ impl Partitions {
         }
     }
 
-    /// Takes replicas offline whose directory has failed, and opens others each time that a directory takes writes again, and now and then
-    /// while one does. Runs until `shutdown`.
+    /// Takes replicas in failed directories offline. Retries unopened ones periodically and when a
+    /// directory becomes writable. Runs until `shutdown`.
     pub(crate) async fn follow_directories(self: Arc<Self>, shutdown: CancellationToken) {
         let mut changes = self.directories().changes();
         let forever = async {
             loop {
-                // The sender belongs to this value: an error is as good as the end of the wait.
+                // `self` owns the sender, so the channel error can be ignored.
                 let changed = tokio::time::timeout(LOOK_INTERVAL, changes.changed()).await.is_ok();
                 let partitions = Arc::clone(&self);
                 let look = move || partitions.look_at_directories(changed);
-                // A panic there is a bug that shows itself; the next change tries again.
+                // A panic is already reported, and the next change retries.
                 tokio::task::spawn_blocking(look).await.ok();
             }
         };
@@ -164,7 +165,7 @@ impl Partitions {
     fn look_at_directories(&self, have_changed: bool) {
         if have_changed {
             self.close_failed();
-            // The replicas in a full one hand over.
+            // Replicas in a full directory must withdraw.
             self.isr_wanted().notify_one();
         }
         if self.directories().open().iter().any(|directory| directory.gate.is_open()) {
@@ -173,14 +174,14 @@ impl Partitions {
     }
 }
 
-/// Whether the replica leads, or may be elected for what it holds.
+/// Returns whether the replica is the leader or a clean election candidate.
 pub(super) fn counts_on(partition: &PartitionImage, id: i32) -> bool {
     let lists = [&partition.isr, &partition.elr, &partition.last_known_elr];
     partition.leader == id || lists.iter().any(|ids| ids.contains(&id))
 }
 
-/// Whether enough replicas are in sync without this one. It has its log, and the controller would not count on it any more: where all are full
-/// somebody has to keep what they hold.
+/// Returns whether the ISR is large enough without this replica. Withdrawing discards its
+/// eligibility, and some replicas must keep it if all disks are full.
 fn others_suffice(online: &Partition, partition: &PartitionImage, id: i32) -> bool {
     let others = partition.isr.iter().filter(|other| **other != id).count();
     others >= partition.effective_min_isr(online.settings().rules.min_insync_replicas)

@@ -1,4 +1,4 @@
-//! The IP addresses that the other nodes have: no limit of connections keeps them out.
+//! The IP addresses of other nodes, which are exempt from connection limits.
 
 use std::collections::HashSet;
 use std::net::IpAddr;
@@ -10,13 +10,12 @@ use tokio::time::Instant;
 
 use super::Peers;
 
-/// As many are remembered: restarted pods have new ones.
+/// Maximum addresses cached. Restarted pods get new ones.
 const MAX_ADDRESSES: usize = 1_000;
-/// Names are looked up so often at most, and so long.
+/// Minimum interval between DNS lookups, and their timeout.
 const LOOK_UP_EVERY: Duration = Duration::from_secs(2);
 const LOOK_UP_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The addresses that are known.
 #[derive(Debug, Default)]
 pub(super) struct NodeAddresses {
     known: HashSet<IpAddr>,
@@ -31,7 +30,7 @@ impl NodeAddresses {
         self.known.insert(address.to_canonical());
     }
 
-    /// Whether it is time to look names up. Whoever asks does that now.
+    /// Returns whether a lookup is due, in which case the caller must run it.
     fn are_due(&mut self, now: Instant) -> bool {
         let is_due = self.looked_up_at.is_none_or(|at| now >= at + LOOK_UP_EVERY);
         self.looked_up_at = if is_due { Some(now) } else { self.looked_up_at };
@@ -40,7 +39,7 @@ impl NodeAddresses {
 }
 
 impl Peers {
-    /// Another node was reached at this address.
+    /// Records an address at which a node was reached.
     pub(super) fn note_reached(&self, address: IpAddr) {
         self.inner.lock().addresses.note(address);
     }
@@ -50,8 +49,8 @@ impl Peers {
         self.inner.lock().addresses.known.contains(&address)
     }
 
-    /// Looks up which addresses the other nodes' names have now. One that was restarted elsewhere calls before anybody calls it. Its next
-    /// attempt finds its address known.
+    /// Re-resolves other nodes' names. A node that restarted elsewhere connects first, and is then
+    /// recognized on its retry.
     pub(crate) fn look_up_nodes(self: &Arc<Self>, own: i32) {
         let places = {
             let inner = &mut *self.inner.lock();
@@ -60,7 +59,7 @@ impl Peers {
             }
             inner.places.of_others(own)
         };
-        // Each by itself: the name of a node that is gone may take all the time.
+        // Resolve independently, since a removed node's name may use up the timeout.
         for place in places {
             tokio::spawn(tokio::time::timeout(LOOK_UP_TIMEOUT, Arc::clone(self).look_up(place)));
         }
@@ -78,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_not_looked_up_for_each_that_is_refused() {
+    fn rate_limits_lookups() {
         let (mut addresses, now) = (NodeAddresses::default(), Instant::now());
         let due = [0, 1, 2, 3, 4].map(|s| addresses.are_due(now + Duration::from_secs(s)));
         assert_eq!(due, [true, false, true, false, true]);

@@ -1,21 +1,21 @@
 //! [`Channel`]: which of the connections to a peer a request takes.
 
-/// What a connection is for. Channels do not wait for each other.
+/// The purpose of a connection. Channels do not block each other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Channel {
     /// Short requests: to the controller, between coordinators.
     Control,
-    /// Votes of the quorum, and who leads it.
+    /// Quorum votes and leadership announcements.
     Votes,
     /// Heartbeats: nothing that takes long may make a broker seem dead.
     Heartbeat,
-    /// What a node of an older version does not know: it ends the connection.
+    /// Requests on which an older node would close the connection.
     Traffic,
-    /// Clients' requests that the controller answers: making a thousand partitions takes a while.
+    /// Forwarded client requests, which can be slow.
     Forwarded,
-    /// Markers of transactions: a partition answers when its replicas have them.
+    /// Transaction markers, which wait for replication.
     Markers,
-    /// Whether partitions take part in transactions: producers wait for the answer.
+    /// Transaction verification, which producers wait for.
     Verification,
     /// Metadata log fetches.
     Quorum,
@@ -24,7 +24,7 @@ pub(crate) enum Channel {
 }
 
 impl Channel {
-    /// Whether the answers say which node gives them, so that nodes can be looked for.
+    /// Returns whether responses identify their sender, which address discovery requires.
     pub(super) fn names_answering_node(self) -> bool {
         matches!(self, Self::Votes | Self::Quorum)
     }

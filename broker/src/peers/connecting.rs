@@ -1,4 +1,4 @@
-//! Connects to a peer that may be at one of several places.
+//! Connects to a peer that has several candidate addresses.
 
 use std::io;
 use std::time::{Duration, Instant};
@@ -14,15 +14,15 @@ use transport::{ClientSecurity, ConnectError, Secured, Stream};
 
 use super::{LinkSecurity, PeerError, PeerSettings};
 
-/// Nothing says that a machine is gone: so long after one place the next one is tried as well.
+/// Delay before also trying the next address, since a dead host sends no error.
 const HEAD_START: Duration = Duration::from_millis(250);
 /// Longest wait for TLS and the login.
 const SECURE_TIMEOUT: Duration = Duration::from_secs(10);
-/// The log says so often that other nodes refuse this one.
+/// Minimum interval between warnings that peers reject this node.
 const REPORT_EVERY: Duration = Duration::from_secs(10);
 
-/// Connects to the first of `places` at which somebody listens. `failed` hears of those that cannot be reached. The error is the first
-/// place's; `None` without any place.
+/// Connects to the first reachable address, calling `failed` for unreachable ones. Returns the
+/// first address's error, or `None` if there are no addresses.
 pub(super) async fn connect_to_any(
     places: Vec<Address>,
     settings: &PeerSettings,
@@ -87,7 +87,7 @@ async fn connect_securely(
     ClientSecurity::default().secure(socket, &place.0).await.map_err(io::Error::other)
 }
 
-/// With TLS 1.3 only the first read says that this node's certificate was refused.
+/// Sends ApiVersions, since TLS 1.3 reports a rejected client certificate only on the first read.
 async fn ask_for_versions(stream: &mut Stream) -> io::Result<()> {
     let request = frame::encode_request(0, None, 0, &ApiVersionsRequest::default());
     stream.write_all(&request.map_err(io::Error::other)?).await?;
@@ -97,7 +97,7 @@ async fn ask_for_versions(stream: &mut Stream) -> io::Result<()> {
     if read == len { Ok(()) } else { Err(io::ErrorKind::UnexpectedEof.into()) }
 }
 
-/// Warns if a certificate or a login was refused. Every link tries again and again, so not each time.
+/// Logs a rejected certificate or login. Rate-limited, because every link keeps retrying.
 pub(super) fn report_refusal((host, port): &Address, error: &ConnectError) {
     static REPORTED: Mutex<Option<Instant>> = Mutex::new(None);
     let mut reported = REPORTED.lock();
@@ -126,7 +126,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_link_whose_certificate_is_refused_falls_back() {
+    async fn falls_back_when_certificate_is_rejected() {
         let ours = Authority::new("ours");
         let keys = [("ssl.client.auth", "required"), ("ssl.allow.plaintext", "true")];
         let acceptor = Acceptor::new(&with(ours.server("a").inline(), &keys)).unwrap();

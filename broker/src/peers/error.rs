@@ -1,17 +1,15 @@
-//! [`PeerError`].
+//! Errors from calls to peers.
 
 use std::io;
 
 use protocol::{DecodeError, EncodeError};
 use thiserror::Error;
 
-/// Why a peer has not answered.
 #[derive(Debug, Error)]
 pub(crate) enum PeerError {
     /// The metadata has no address for this node.
     #[error("node {0} is not known")]
     Unknown(i32),
-    /// No connection.
     #[error("failed to connect to {address}")]
     Connect {
         /// Host and port.
@@ -25,16 +23,14 @@ pub(crate) enum PeerError {
     /// No answer in time: the request may have been executed.
     #[error("the request to the peer timed out")]
     TimedOut,
-    /// The answer cannot be read.
     #[error("the peer's response is malformed")]
     Decode(#[from] DecodeError),
-    /// The request cannot be written in this version.
     #[error("the request cannot be written")]
     Encode(#[from] EncodeError),
 }
 
 impl PeerError {
-    /// Whether nobody listens at the peer's address.
+    /// Returns whether nothing is listening at the peer's address.
     pub(crate) fn is_refused(&self) -> bool {
         matches!(self, Self::Connect { source, .. } if source.kind() == io::ErrorKind::ConnectionRefused)
     }

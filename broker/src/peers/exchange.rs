@@ -12,7 +12,7 @@ use transport::Stream;
 
 use crate::connection::Frames;
 
-/// A request on its way to the connection's task.
+/// A request queued for the connection's task.
 #[derive(Debug)]
 pub(super) struct Outgoing {
     pub(super) correlation_id: i32,
@@ -20,7 +20,8 @@ pub(super) struct Outgoing {
     pub(super) answer: oneshot::Sender<Bytes>,
 }
 
-/// Writes requests and hands answers out until the connection ends or nobody can use it any more. The error is that of a read.
+/// Writes requests and dispatches responses until the connection closes or is unused. Returns read
+/// errors.
 pub(super) async fn serve(
     stream: Stream,
     mut requests: mpsc::Receiver<Outgoing>,
@@ -33,15 +34,15 @@ pub(super) async fn serve(
     loop {
         while let Some(frame) = frames.next().map_err(io::Error::other)? {
             let id = frame::response_correlation_id(&frame).ok();
-            // An answer that nobody asked for: the two sides no longer agree on where frames begin.
+            // An unexpected correlation id means that framing is lost.
             let Some(answer) = id.and_then(|id| pending.remove(&id)) else { return Ok(()) };
-            // Whoever asked may have given up.
+            // The caller may have cancelled.
             answer.send(frame).ok();
         }
         let capacity = frames.wanted_capacity();
         tokio::select! {
             request = requests.recv(), if output.len() < max_frame_bytes => {
-                // `None`: the link has dropped this connection, and nobody waits for an answer on it.
+                // `None` means that the link dropped the connection and no call is pending.
                 let Some(request) = request else { return Ok(()) };
                 output.extend_from_slice(&request.frame);
                 is_flushed = false;
@@ -62,7 +63,7 @@ pub(super) async fn serve(
     }
 }
 
-/// Takes from `output` what it has written, so it may be cancelled.
+/// Writes and consumes `output`. Cancel safe.
 async fn write(writer: &mut (impl AsyncWrite + Unpin), output: &mut BytesMut) -> io::Result<()> {
     writer.write_all_buf(output).await?;
     writer.flush().await

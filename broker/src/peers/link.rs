@@ -1,4 +1,4 @@
-//! One connection to a peer: made on demand, served by a task of its own, made anew after it has ended.
+//! A peer connection that is opened on demand, runs in a dedicated task and reconnects.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -16,7 +16,7 @@ use super::{Address, Channel, MAX_BACKOFF, PeerError, Peers, Place};
 
 /// First pause after a failed attempt to connect; it doubles with each.
 const MIN_BACKOFF: Duration = Duration::from_millis(20);
-/// Requests that wait to be written; whoever comes then waits.
+/// Capacity of the request queue. Callers wait when it is full.
 const QUEUE: usize = 64;
 
 /// The connection to a peer.
@@ -24,13 +24,12 @@ const QUEUE: usize = 64;
 pub(super) struct Link {
     node: i32,
     channel: Channel,
-    /// Held while a connection is being made, so that one is made for all who ask.
+    /// Held while connecting, so that concurrent callers share one connection.
     state: Mutex<State>,
-    /// The peer has moved or left: whatever is in flight ends.
+    /// Cancelled when the peer moves or leaves, which fails in-flight calls.
     gone: CancellationToken,
-    /// Attempts to connect since the peer was there.
+    /// Connection attempts since the last success.
     attempts: AtomicU32,
-    /// The newest connection.
     newest: parking_lot::Mutex<Option<Connection>>,
 }
 
@@ -40,13 +39,13 @@ struct State {
     retry_at: Option<Instant>,
 }
 
-/// Where a connection leads, where its task takes requests, and what ends it.
+/// A connection's address, request queue and cancellation token.
 #[derive(Debug, Clone)]
 struct Connection {
     place: Place,
     requests: mpsc::Sender<Outgoing>,
     end: CancellationToken,
-    /// From then on it takes no request, because the session of its login ends soon.
+    /// When to stop using the connection because its SASL session is about to expire.
     renew_at: Option<Instant>,
 }
 
@@ -67,17 +66,17 @@ impl Link {
         self.gone.cancel();
     }
 
-    /// Where the newest connection leads, or has led.
+    /// Returns the address of the latest connection.
     pub(super) fn place(&self) -> Option<Place> {
         self.newest.lock().as_ref().map(|connection| Arc::clone(&connection.place))
     }
 
-    /// The peer has answered: the next connection is made without a pause, and to where the peer is then expected.
+    /// Resets the backoff and address rotation after a response.
     pub(super) fn reset_attempts(&self) {
         self.attempts.store(0, Ordering::Relaxed);
     }
 
-    /// Another node has answered at this place: ends the connection. The next one goes to another place.
+    /// Closes the connection after the wrong node responded. The next one tries another address.
     pub(super) fn leave(&self, place: &Address) {
         let newest = self.newest.lock();
         if let Some(connection) = newest.as_ref().filter(|of| *of.place == *place) {
@@ -126,8 +125,7 @@ impl Link {
         if let Some(at) = state.retry_at {
             tokio::time::sleep_until(at).await;
         }
-        // Whatever becomes of this attempt (its caller may give up in the middle), the next one comes later, and goes to the
-        // next place.
+        // Count the attempt first, so that backoff and rotation advance even if it is cancelled.
         let attempt = self.attempts.fetch_add(1, Ordering::Relaxed);
         let backoff = Backoff::new(MIN_BACKOFF, MAX_BACKOFF).delay(attempt);
         state.retry_at = Some(Instant::now() + backoff);
@@ -136,7 +134,7 @@ impl Link {
             peers.failed(self.node, place);
         });
         let (place, secured) = connected.await.ok_or(PeerError::Unknown(self.node))??;
-        // The rest is for a request that waits behind others.
+        // Leave a margin for queued requests.
         let renew_at =
             secured.session_lifetime.and_then(|time| Instant::now().checked_add(time / 4 * 3));
         let stream = secured.stream;
@@ -155,7 +153,7 @@ impl Link {
         tokio::spawn(async move {
             let serving = serve(stream, requests, max_frame_bytes);
             if let Some(Err(error)) = end.run_until_cancelled(serving).await {
-                // With TLS 1.3 the first read says that this node's certificate was refused.
+                // TLS 1.3 reports a rejected client certificate on the first read.
                 report_refusal(&place, &error.into());
             }
         });

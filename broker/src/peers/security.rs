@@ -5,9 +5,9 @@ use transport::{ClientSecurity, Properties, SecurityProtocol, SettingsError};
 /// How this node secures its connections to one listener of the others. The default is plain text.
 #[derive(Debug, Clone)]
 pub(crate) struct LinkSecurity {
-    /// With an error no connection is made. A node that is alone starts all the same.
+    /// An error prevents connections, but a single node can still start.
     pub(crate) client: Result<ClientSecurity, String>,
-    /// `ssl.allow.plaintext`: a node that does not speak TLS yet is asked in plain text.
+    /// `ssl.allow.plaintext`: falls back to plaintext for nodes that do not use TLS yet.
     pub(super) falls_back: bool,
 }
 
@@ -18,7 +18,8 @@ impl Default for LinkSecurity {
 }
 
 impl LinkSecurity {
-    /// From the protocol and the properties of the listener `name`; `mechanism_key` is the config that names the SASL mechanism.
+    /// From the protocol and the properties of the listener `name`; `mechanism_key` is the config
+    /// that names the SASL mechanism.
     pub(crate) fn new(
         (name, protocol): (&str, SecurityProtocol),
         listener: &Properties,
@@ -39,7 +40,7 @@ impl LinkSecurity {
     }
 }
 
-/// A client's keys: the listener's, with those of the mechanism laid over them without its prefix.
+/// Derives client properties from the listener's, applying the mechanism's overrides.
 fn as_client(protocol: SecurityProtocol, listener: &Properties, mechanism_key: &str) -> Properties {
     let mechanism = listener.get(mechanism_key).map_or("GSSAPI", |name| name.trim());
     let prefix = format!("{}.", mechanism.to_ascii_lowercase());

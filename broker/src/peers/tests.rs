@@ -48,7 +48,7 @@ async fn call(peers: Arc<Peers>, timeout: Duration) -> Result<i16, PeerError> {
 }
 
 #[tokio::test]
-async fn answers_find_their_requests_in_whatever_order() {
+async fn matches_out_of_order_responses() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let peers = peers();
     assert!(matches!(call(peers.clone(), SOON).await, Err(PeerError::Unknown(2))));
@@ -66,7 +66,7 @@ async fn answers_find_their_requests_in_whatever_order() {
 }
 
 #[tokio::test]
-async fn a_connection_that_ended_is_made_anew() {
+async fn reconnects_after_close() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let peers = peers();
     let port = listener.local_addr().unwrap().port();
@@ -83,7 +83,7 @@ async fn a_connection_that_ended_is_made_anew() {
 }
 
 #[tokio::test]
-async fn silence_and_nonsense_close_the_connection() {
+async fn timeout_and_malformed_frame_close_connection() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let peers = peers();
     let port = listener.local_addr().unwrap().port();
@@ -100,9 +100,9 @@ async fn silence_and_nonsense_close_the_connection() {
     assert!(matches!(huge.await.unwrap(), Err(PeerError::Closed)));
 }
 
-/// Another node listens at its old address, and then nobody does. What others say leads to the new one.
+/// The old address has another node, then none. A peer's hint leads to the new one.
 #[tokio::test]
-async fn a_peer_that_has_moved_is_found_where_it_answers_itself() {
+async fn finds_moved_peer() {
     let old = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let new = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = |listener: &TcpListener| listener.local_addr().unwrap().port();
@@ -141,15 +141,15 @@ async fn a_peer_that_has_moved_is_found_where_it_answers_itself() {
     assert_eq!(asked.await.unwrap().unwrap(), 7, "other requests go there as well");
 }
 
-/// A vote is asked for once an election timeout: that must be enough, wherever the peer is. At one old address another machine does not
-/// even refuse, at the next one nobody listens.
+/// There is only one vote request per election timeout. One stale address hangs and another is
+/// closed.
 #[tokio::test]
-async fn a_vote_is_asked_for_at_all_places() {
+async fn vote_request_tries_all_addresses() {
     let silent = TcpSocket::new_v4().unwrap();
     silent.bind("127.0.0.1:0".parse().unwrap()).unwrap();
     let silent = silent.listen(0).unwrap();
     let silent = silent.local_addr().map(|at| (at, silent)).unwrap();
-    // It accepts nobody: whoever comes when its queue is full hears nothing.
+    // Never accept, so that connections hang once the backlog is full.
     let mut queue = Vec::new();
     let connect = || tokio::time::timeout(Duration::from_millis(200), TcpStream::connect(silent.0));
     while let Ok(connected) = connect().await {
@@ -171,9 +171,9 @@ async fn a_vote_is_asked_for_at_all_places() {
     assert_eq!(asked.await.unwrap().unwrap().1.1, new.local_addr().unwrap().port());
 }
 
-/// All voters have moved: one that knows another asks it for its vote, and must be found by that one.
+/// All voters have moved, so a vote's recipient must learn the sender's address.
 #[tokio::test]
-async fn a_peer_is_looked_for_where_it_says_it_is() {
+async fn tries_announced_address() {
     let new = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let refusing = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
     let peers = peers();
@@ -200,9 +200,9 @@ async fn a_peer_is_looked_for_where_it_says_it_is() {
     );
 }
 
-/// The quorum takes two refusals in a row for the end of the peer's process.
+/// The quorum treats two consecutive "connection refused" errors as a dead process.
 #[tokio::test]
-async fn a_peer_whose_process_has_ended_refuses_twice_in_a_row() {
+async fn dead_peer_rejects_two_consecutive_connections() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let peers = peers();

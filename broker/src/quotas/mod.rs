@@ -1,11 +1,14 @@
-//! Quotas of clients: what each has used of this node, and how long it waits for that (KIP-219).
+//! Client quotas: usage tracking and throttling (KIP-219).
 //!
-//! * [`request`]: counts the bytes of a produce request and the time of any request, and pauses the connection.
+//! * [`request`]: counts the bytes of a produce request and the time of any request, and pauses the
+//!   connection.
 //! * [`throttle_time`]: reads and writes `throttle_time_ms` in an encoded response.
-//! * [`crate::api::fetch`] and [`crate::api::mutations`] count bytes and partitions, and answer with a throttle time.
+//! * [`crate::api::fetch`] and [`crate::api::mutations`] count bytes and partitions, and answer
+//!   with a throttle time.
 //!
-//! Invariant: only [`request`] pauses a connection, on the node that the client is connected to, for the time that the response
-//! names. So a forwarded request pauses its client, and not the link to the controller.
+//! Invariant: only [`request`] pauses a connection, on the node that the client is connected to,
+//! for the time that the response names. So a forwarded request pauses its client, and not the link
+//! to the controller.
 
 mod request;
 mod throttle_time;
@@ -28,10 +31,10 @@ use crate::session::{Proof, RequestContext};
 
 pub(crate) use request::metered;
 
-/// Before its id in the client id of a node.
+/// The prefix of a node's client id.
 const NODE_PREFIX: &str = "broker-";
 
-/// What clients have used of this node. Every delay is in ms, and 0 for a client within its quota.
+/// Client usage on this node. Delays are in milliseconds, and 0 within the quota.
 #[derive(Debug)]
 pub(crate) struct Usage {
     image: Arc<ImageCell>,
@@ -75,30 +78,30 @@ impl Usage {
         }
     }
 
-    /// Counts a produce request, and gives the delay.
+    /// Charges produced bytes and returns the delay.
     fn produce(&self, quota: Quota<'_>, bytes: usize, now_ms: u64) -> u64 {
         self.record(&self.produced, quota, bytes as f64, now_ms)
     }
 
-    /// Counts time that a thread has worked, and gives the delay: as in Kafka, a window at most.
+    /// Charges thread time and returns the delay, capped at one window as in Kafka.
     pub(crate) fn work(&self, quota: Quota<'_>, time: Duration, now_ms: u64) -> u64 {
         let percent_seconds = time.as_secs_f64() * 100.0;
         self.record(&self.handled, quota, percent_seconds, now_ms).min(self.windows.size_ms())
     }
 
-    /// The most bytes that one fetch can get without being throttled.
+    /// Returns the largest fetch that is not throttled.
     pub(crate) fn fetch_max_bytes(&self, quota: Quota<'_>) -> i32 {
         (quota.limit * self.windows.burst_ms() as f64 / 1000.0) as i32
     }
 
-    /// Counts fetched bytes, or gives the delay after which they may be fetched.
+    /// Charges fetched bytes, or returns the delay before they may be fetched.
     pub(crate) fn fetch(&self, quota: Quota<'_>, bytes: usize, now_ms: u64) -> Result<(), u64> {
         let mut meters = self.fetched.lock();
         meters.of(quota.owner, now_ms).take(bytes as f64, quota.limit, self.windows, now_ms)
     }
 
-    /// Counts partitions that are created or deleted, and gives the delay. If `is_strict`, a client in debt is refused instead, and
-    /// one that gets into debt is not delayed (KIP-599).
+    /// Charges partition mutations and returns the delay. If `is_strict`, a client already over
+    /// quota is rejected, and one that goes over is not delayed (KIP-599).
     pub(crate) fn mutate(
         &self,
         quota: Quota<'_>,
@@ -136,7 +139,8 @@ pub(crate) fn node_client_id(node_id: i32) -> Str {
     Str::from(format!("{NODE_PREFIX}{node_id}"))
 }
 
-/// The quota of a kind that applies to a request. Nodes have none; they neither produce nor consume.
+/// The quota of a kind that applies to a request. Nodes have none; they neither produce nor
+/// consume.
 pub(crate) fn quota_of<'a>(
     usage: &Usage,
     quotas: &Quotas,
@@ -156,8 +160,8 @@ pub(crate) fn quota_of<'a>(
     (!is_node && identity.proof != Proof::ThisNode).then_some(quota)
 }
 
-/// Counts a new connection. If its address is above its quota, gives the time after which the connection is to be closed unserved:
-/// closing it at once would bring the next attempt at once.
+/// Counts a new connection. If it exceeds the IP quota, returns a delay before closing it, to
+/// prevent an immediate reconnect.
 pub(crate) fn connection_refusal(
     usage: &Usage,
     ip: IpAddr,
@@ -171,7 +175,7 @@ pub(crate) fn connection_refusal(
     Some(Duration::from_millis(delay_ms.min(windows.size_ms())))
 }
 
-/// A delay as responses have it.
+/// Converts a delay to the response field.
 pub(crate) fn throttle_time_ms(delay_ms: u64) -> i32 {
     i32::try_from(delay_ms).unwrap_or(i32::MAX)
 }

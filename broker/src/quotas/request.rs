@@ -1,4 +1,4 @@
-//! What every request of a client goes through while any client has a quota.
+//! Request metering, active while any client has a quota.
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use super::{Usage, quota_of, throttle_time, throttle_time_ms};
 use crate::connection::Reply;
 use crate::session::{RequestContext, Session};
 
-/// Has `answer` handle a frame, and counts what that costs.
+/// Runs `answer` on a frame and charges its cost.
 pub(crate) fn metered(
     usage: &Arc<Usage>,
     session: &mut Session,
@@ -22,7 +22,7 @@ pub(crate) fn metered(
     if !usage.image.has_client_quotas() {
         return answer(session, frame);
     }
-    // The first request after a login is the user's, too.
+    // Charge the first request after authentication to the user, too.
     session.take_up_login();
     let Some(request) = Metered::of(usage, session, &frame) else { return answer(session, frame) };
     let begun = Instant::now();
@@ -35,7 +35,7 @@ pub(crate) fn metered(
             request.pause(request.bytes_delay_ms);
             Reply::Nothing
         }
-        // The pause begins now: further produce requests would be handled while this one waits for its commit.
+        // Pause now, or further produce requests would be handled while this one awaits its commit.
         Reply::Later(response) => {
             let delay_ms = request.count(worked);
             request.pause(delay_ms);
@@ -44,7 +44,7 @@ pub(crate) fn metered(
             }
             Reply::Later(Box::pin(async move { Ok(request.stamp(response.await?, delay_ms)) }))
         }
-        // The time in which it waits is not work.
+        // Time spent waiting is not charged.
         Reply::Exclusive(mut response) => Reply::Exclusive(Box::pin(async move {
             let timed = poll_fn(|cx| {
                 let begun = Instant::now();
@@ -62,29 +62,29 @@ pub(crate) fn metered(
     }
 }
 
-/// Counts the bytes of a produce request, and gives the delay.
+/// Charges a produce request's bytes and returns the delay.
 fn count_produced(usage: &Usage, ctx: &RequestContext, bytes: usize) -> u64 {
     let quota = quota_of(usage, usage.image.load().quotas().all(), ctx, Kind::Produce);
     quota.map_or(0, |quota| usage.produce(quota, bytes, usage.clock.monotonic_ms()))
 }
 
-/// A request that is counted.
 struct Metered {
     usage: Arc<Usage>,
     ctx: RequestContext,
     key: ApiKey,
-    /// What its bytes have earned. They are counted at once: the client may not wait for the response.
+    /// The byte rate delay, charged immediately because the client might not wait for the response.
     bytes_delay_ms: u64,
 }
 
 impl Metered {
-    /// `None` before the client has logged in, and for a frame that is no request.
+    /// Returns `None` before authentication or if the frame is not a request.
     fn of(usage: &Arc<Usage>, session: &Session, frame: &Bytes) -> Option<Self> {
         let header = frame::decode_request_header(&mut Decoder::new(frame.clone())).ok()?;
         let key = ApiKey::try_from(header.api_key).ok().filter(|_| session.is_logged_in())?;
         let ctx = RequestContext {
             identity: Arc::clone(session.identity()),
-            // A copy: a slice would keep the whole frame in memory while the response is waited for.
+            // A copy: a slice would keep the whole frame in memory while the response is waited
+            // for.
             client_id: header.client_id.as_deref().map(protocol::Str::copy),
             correlation_id: header.correlation_id,
             api_version: header.api_version,
@@ -94,7 +94,7 @@ impl Metered {
         Some(Self { usage: Arc::clone(usage), ctx, key, bytes_delay_ms })
     }
 
-    /// Counts the request, and pauses the connection for that or for the throttle time that the handler has answered.
+    /// Charges the request and pauses the connection for its delay or the handler's throttle time.
     fn finish(&self, worked: Duration, response: Vec<Segment>) -> Vec<Segment> {
         let answered_ms = throttle_time::read(self.key, self.ctx.api_version, &response);
         let delay_ms = self.count(worked);
@@ -102,7 +102,7 @@ impl Metered {
         if delay_ms > answered_ms { self.stamp(response, delay_ms) } else { response }
     }
 
-    /// Counts the time, and gives the longer of its delay and that of the bytes.
+    /// Charges the time and returns the longer of the time and byte delays.
     fn count(&self, worked: Duration) -> u64 {
         let usage = &*self.usage;
         let quota = quota_of(usage, usage.image.load().quotas().all(), &self.ctx, Kind::Request);

@@ -1,4 +1,5 @@
-//! `throttle_time_ms` in an encoded response: so it is set for every API, also where another node has made the response.
+//! Patches `throttle_time_ms` in encoded responses, which works for all APIs and forwarded
+//! responses.
 
 use bytes::Bytes;
 use protocol::messages::{
@@ -13,7 +14,7 @@ const FIELD_BYTES: usize = size_of::<i32>();
 enum Place {
     /// At its beginning, from this version on.
     First(i16),
-    /// Behind other fields: this function decodes the response, and encodes it with the throttle time.
+    /// After other fields. The function re-encodes the response with the throttle time.
     Later(fn(&[Segment], i16, i32) -> Option<Vec<Segment>>),
     Nowhere,
 }
@@ -63,7 +64,7 @@ fn first(key: ApiKey, version: i16, response: &[Segment]) -> Option<(&Bytes, usi
     (version >= since && bytes.len() >= at + FIELD_BYTES).then_some((bytes, at))
 }
 
-/// The throttle time that a handler has answered. Those that answer one have it as their first field.
+/// Reads the throttle time set by a handler. All such responses have it as their first field.
 pub(super) fn read(key: ApiKey, version: i16, response: &[Segment]) -> u64 {
     let field = first(key, version, response).and_then(|(bytes, at)| bytes[at..].first_chunk());
     field.map_or(0, |field| u64::try_from(i32::from_be_bytes(*field)).unwrap_or(0))

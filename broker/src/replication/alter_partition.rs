@@ -1,4 +1,4 @@
-//! Proposals as Kafka's AlterPartition says them (KIP-497, KIP-903), and its answers as outcomes.
+//! Converts ISR proposals to AlterPartition requests (KIP-497, KIP-903), and responses to outcomes.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -23,7 +23,7 @@ pub(crate) fn request(
     for of in proposals {
         let member = |(id, epoch): &(i32, i64)| BrokerState {
             broker_id: *id,
-            // The leader knows its own registration best.
+            // Fill in the leader's broker epoch.
             broker_epoch: if *id == broker_id { broker_epoch } else { *epoch },
         };
         topics.entry(of.topic_id).or_default().push(PartitionData {
@@ -42,7 +42,7 @@ pub(crate) fn request(
     }
 }
 
-/// What became of each proposal, in order. `response` is `None` when there was no answer.
+/// Returns each proposal's outcome in order. `response` is `None` if there was none.
 pub(crate) fn outcomes(
     proposals: &[PartitionProposal],
     response: Option<&AlterPartitionResponse>,
@@ -62,11 +62,11 @@ pub(crate) fn outcomes(
                 partition_epoch: data.partition_epoch,
                 isr: data.isr.clone(),
             },
-            // The state is the one that the proposal named, and it was not changed.
+            // A definite rejection: the state is unchanged.
             ErrorCode::INELIGIBLE_REPLICA
             | ErrorCode::OPERATION_NOT_ATTEMPTED
             | ErrorCode::INVALID_REQUEST => IsrOutcome::Refused,
-            // Another state, another controller, or no word of it: the metadata will tell.
+            // Stale state, a controller change or no response. The metadata will show the result.
             _ => IsrOutcome::Unknown,
         })
     };
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_names_members_with_their_registrations() {
+    fn request_includes_broker_epochs() {
         let request = request(1, 9, &[proposal(0), proposal(5)]);
         assert_eq!((request.broker_id, request.broker_epoch, request.topics.len()), (1, 9, 1));
         let partitions = &request.topics[0].partitions;
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_clear_refusal_is_one() {
+    fn only_definite_errors_are_rejections() {
         let data = |partition_index, code: ErrorCode| Answered {
             partition_index,
             error_code: code.0,

@@ -9,29 +9,27 @@ use thiserror::Error;
 
 use crate::partition::{Directory, Partition, TruncateError};
 
-/// One partition's part of a leader's answer.
+/// One partition's part of a fetch response.
 pub(super) struct Answer {
     pub(super) partition: Arc<Partition>,
     pub(super) position: FetchPosition,
     pub(super) data: PartitionData,
 }
 
-/// Why a partition could not do what the leader's answer asks for.
+/// An error applying a fetch response to a partition.
 #[derive(Debug, Error)]
 pub(super) enum AnswerError {
     /// The leader has answered with an error.
     #[error("the leader returned {}: {}", .0.name(), .0.message())]
     Leader(ErrorCode),
-    /// The records could not be taken.
     #[error(transparent)]
     Take(#[from] TakeError),
-    /// The log could not be truncated.
     #[error(transparent)]
     Truncate(#[from] TruncateError),
 }
 
 impl AnswerError {
-    /// Whether it is part of every change of leader: one side's metadata is older than the other's.
+    /// Returns whether this is a transient metadata mismatch, normal during leader changes.
     pub(super) fn is_passing(&self) -> bool {
         let Self::Leader(code) = self else { return false };
         matches!(
@@ -44,14 +42,13 @@ impl AnswerError {
         )
     }
 
-    /// Longest pause after it.
     pub(super) fn max_backoff(&self) -> Duration {
         // The other side's metadata comes within a round trip or two.
         if self.is_passing() { Duration::from_millis(50) } else { Duration::MAX }
     }
 }
 
-/// Takes all parts of an answer. Blocks: writes records, truncates. One that fails does not touch the others.
+/// Applies a response to its partitions, which fail independently. Blocks on disk.
 pub(super) fn take_all(
     answers: Vec<Answer>,
     now_ms: i64,
@@ -102,7 +99,7 @@ impl Answer {
         }
         let records = match data.records {
             Records::Bytes(bytes) => bytes,
-            // Only what this broker itself sends is in pieces.
+            // Only outgoing responses use segments.
             Records::Null | Records::Segments(_) => Bytes::new(),
         };
         let answer = FromLeader {

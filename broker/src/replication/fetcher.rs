@@ -18,29 +18,27 @@ use crate::partition::{FetchWait, Partition};
 use crate::peers::{Channel, PeerError};
 use crate::throttle::Allowance;
 
-/// Topics by id, the replica's state, and what to do at a divergence are all in it (KIP-516, KIP-903, KIP-595).
+/// Supports topic ids, replica state and divergence (KIP-516, KIP-903, KIP-595).
 const FETCH_VERSION: i16 = 17;
-/// Longest wait for this node's own disk before a fetch goes out without those partitions that are not flushed.
+/// Maximum wait for local flushes before fetching without the unflushed partitions.
 const FLUSH_WAIT: Duration = Duration::from_millis(500);
-/// Flushes that may end without all being on disk before there is a pause: each partition's end wakes the fetcher.
+/// Flush wakeups allowed before backing off. Each partition's flush wakes the fetcher.
 const FLUSH_TRIES: u32 = 64;
 const FLUSH_PAUSE: Duration = Duration::from_millis(10);
-/// Longest wait for the answer to a request that begins a session, when the partitions have changed meanwhile.
+/// Maximum wait for a full fetch's response after the partition set has changed.
 const BEGIN_WAIT: Duration = Duration::from_millis(500);
-/// How often it is looked whether the broker has been registered.
+/// Polling interval while waiting for registration.
 const REGISTRATION_CHECK: Duration = Duration::from_millis(20);
 /// Longest pause of a partition that keeps failing.
 const MAX_BACKOFF: Duration = Duration::from_secs(30);
 /// Longest pause after a request without an answer.
 const MAX_PAUSE: Duration = Duration::from_millis(200);
-/// Records of one answer that are appended on the worker thread itself: what a produce may bring as well. A switch to
-/// another thread and back costs more than most answers.
+/// Maximum bytes appended inline, as for a produce. For most responses a thread switch costs more.
 const MAX_INLINE_BYTES: usize = 1024 * 1024;
 
-/// When the next of several partitions under a throttle is asked for.
+/// Delay before fetching the next throttled partition.
 const NEXT_LIMITED_MS: u64 = 50;
 
-/// A partition's name, for what a fetcher remembers of it.
 pub(super) type Key = (Uuid, i32);
 
 /// Fetches from one leader broker, over one connection, for some of the partitions that it leads.
@@ -50,24 +48,23 @@ pub(super) struct Fetcher {
     leader: i32,
     number: u16,
     partitions: watch::Receiver<Arc<[Arc<Partition>]>>,
-    /// Raised with every metadata image: positions may have other epochs.
+    /// Signals each metadata image, which may change leader epochs.
     images: watch::Receiver<u64>,
-    /// Raised when a log directory of this node takes no writes any more, or takes them again.
+    /// Signals changes in log directory writability.
     writes: watch::Receiver<u64>,
-    /// What the leader knows of this fetcher's partitions.
     session: Session,
-    /// Partitions that may have something to ask since the last request; `None`: any of them.
+    /// Partitions that may have changed since the last request. `None` means all.
     due: Option<Vec<Arc<Partition>>>,
     /// Partitions that have failed: how often in a row, and when they are tried again.
     failing: HashMap<Key, (u32, Instant)>,
-    /// Where the next request begins: a response is bounded, and who comes first must not starve the others.
+    /// The rotating start index, so that early partitions cannot starve the rest.
     turn: usize,
     wait: Arc<FetchWait>,
-    /// Which of two connections is used: a long poll that was left waits on the other.
+    /// Which of two connections to use. An abandoned long poll may occupy the other.
     lane: u16,
 }
 
-/// What the next request names.
+/// The contents of the next request.
 #[derive(Default)]
 struct Round {
     named: Vec<Named>,
@@ -76,11 +73,11 @@ struct Round {
     /// Partitions that fetch again when their flush is done, or when their pause is over.
     flushing: Vec<Arc<Partition>>,
     pausing: Vec<Arc<Partition>>,
-    /// Partitions whose replica here is not in sync: their leader is told each time where they are, whatever it knows.
+    /// Out-of-sync partitions, whose positions are sent in every request.
     lagging: Vec<Arc<Partition>>,
-    /// A partition is asked for that may take no more than a throttle lets through.
+    /// Whether the request includes a throttled partition.
     limited: bool,
-    /// When the first of those pauses is over.
+    /// When the earliest backoff ends.
     retry_at: Option<Instant>,
 }
 
@@ -106,10 +103,10 @@ impl Fetcher {
         }
     }
 
-    /// Until nothing is to be fetched from this leader any more.
+    /// Runs until no partitions remain for this leader.
     pub(super) async fn run(mut self) {
         while self.replication.epoch.load() < 0 {
-            // Not registered yet: a fetch would be taken for one of this broker's last life.
+            // Not registered yet, so a fetch would be attributed to the previous incarnation.
             tokio::time::sleep(REGISTRATION_CHECK).await;
         }
         loop {
@@ -149,7 +146,7 @@ impl Fetcher {
             let outdated = async {
                 let changed = changes.changed().await;
                 if begins && changed.is_ok() {
-                    // Its answer comes before that of another one would.
+                    // This response will arrive sooner than a new request's would.
                     tokio::time::sleep(BEGIN_WAIT).await;
                 }
                 changed
@@ -159,7 +156,7 @@ impl Fetcher {
                     Ok(response) => self.answered(response).await,
                     Err(error) => self.unanswered(&error).await,
                 },
-                // A partition that has just come must not wait for the end of a long poll, nor for its connection.
+                // A new partition must not wait for the long poll or its connection.
                 changed = outdated => {
                     if changed.is_err() {
                         return;
@@ -171,13 +168,13 @@ impl Fetcher {
         }
     }
 
-    /// What the leader made of the last request is not known: it is told everything anew.
+    /// Resets the session, because the last request's outcome is unknown.
     fn abandon(&mut self) {
         self.session.abandon();
         self.due = None;
     }
 
-    /// What the next request names, once everything that it would claim is on disk.
+    /// Builds the next request once the offsets it acknowledges are flushed.
     async fn next_round(&mut self, partitions: &Arc<[Arc<Partition>]>) -> Round {
         let deadline = Instant::now() + FLUSH_WAIT;
         let mut tries = 0;
@@ -188,13 +185,13 @@ impl Fetcher {
             {
                 tries += 1;
                 if tries > FLUSH_TRIES {
-                    // The disk refuses (it is full): asking at once again would only keep it busy.
+                    // The disk is full, so back off before retrying the flush.
                     tokio::time::sleep(FLUSH_PAUSE).await;
                 }
                 continue;
             }
             self.turn = self.turn.wrapping_add(1);
-            // Those are asked about again next time, whatever the answer brings.
+            // Recheck these next round, regardless of the response.
             let due = round.flushing.iter().chain(&round.pausing).chain(&round.lagging);
             self.due = Some(due.cloned().collect());
             return round;
@@ -224,7 +221,7 @@ impl Fetcher {
                     let max_bytes = match self.may_take(partition, &mut round.limited) {
                         Allowance::Bytes(bytes) => i32::try_from(bytes).unwrap_or(i32::MAX),
                         Allowance::After(ms) => {
-                            // The leader sends what it was asked for once: it must not know that this is wanted.
+                            // Remove it from the session, or the leader would keep sending it.
                             if self.session.has(&key) {
                                 round.forgotten.push(key);
                             }
@@ -256,8 +253,8 @@ impl Fetcher {
         round
     }
 
-    /// What a partition may be asked for: less than everything when its replica here is not in sync and a throttle holds for
-    /// it. `limited`: another partition of the same request has been given what may go.
+    /// Returns a partition's throttle allowance. `limited` is whether another partition in this
+    /// request has already used it.
     fn may_take(&self, partition: &Partition, limited: &mut bool) -> Allowance {
         let limits = partition.limits_of_taking(self.replication.node_id);
         if !limits.any() {
@@ -278,7 +275,7 @@ impl Fetcher {
 
     fn request(&self, round: &Round) -> FetchRequest {
         let settings = &self.replication.settings;
-        // Who pauses must not wait for the end of a long poll of the others.
+        // Shorten the long poll so that it does not delay a retry.
         let until_retry = round.retry_at.map(|at| at.saturating_duration_since(Instant::now()));
         let max_wait = until_retry.map_or(settings.max_wait, |until| until.min(settings.max_wait));
         let request = FetchRequest {
@@ -317,7 +314,7 @@ impl Fetcher {
                 let key = (topic.topic_id, data.partition_index);
                 bytes += data.records.len();
                 cuts |= cuts_log(&data);
-                // What was not asked for is not looked at.
+                // Ignore partitions that were not requested.
                 if let Some((partition, position)) = self.session.take(&key, brings_work(&data)) {
                     self.count_throttled(&partition, data.records.len());
                     answers.push(Answer { partition, position, data });
@@ -325,7 +322,7 @@ impl Fetcher {
             }
         }
         let now_ms = self.replication.clock.now_ms();
-        // A truncation syncs, and many appends take long: neither on a worker thread.
+        // Truncations sync and large appends are slow, so use a blocking thread.
         let outcomes = if cuts || bytes > MAX_INLINE_BYTES {
             let work = move || take_all(answers, now_ms);
             tokio::task::spawn_blocking(work).await.unwrap_or_default()
@@ -357,12 +354,12 @@ impl Fetcher {
         }
     }
 
-    /// The leader takes no such request at all.
+    /// Handles a top-level fetch error.
     async fn refused(&mut self, code: ErrorCode) {
         self.abandon();
         let lost = [ErrorCode::FETCH_SESSION_ID_NOT_FOUND, ErrorCode::INVALID_FETCH_SESSION_EPOCH];
         if lost.contains(&code) {
-            // It has been started anew, or has heard of another registration of this broker.
+            // The leader restarted or saw a new registration of this broker.
             tracing::debug!(leader = self.leader, %code, "the leader lost the fetch session");
             return;
         }
@@ -371,12 +368,12 @@ impl Fetcher {
     }
 
     fn failed(&mut self, key: Key, partition: &Partition, error: &super::answer::AnswerError) {
-        // It is named again when its pause is over, whatever the leader remembers.
+        // It is added again after its backoff, regardless of the leader's session state.
         self.session.drop(&key);
         let (times, until) = self.failing.entry(key).or_insert((0, Instant::now()));
         let backoff = self.replication.settings.backoff;
         let backoff = Backoff::new(backoff, MAX_BACKOFF.max(backoff)).delay((*times).min(10));
-        // A leader that does not know yet that it is one is the rule after every change; the rest is not.
+        // Stale leader metadata is normal after a leader change. Other errors are not.
         if *times == 0 && !error.is_passing() {
             tracing::warn!(%partition, leader = self.leader, "cannot replicate; will retry: {error}");
         }
@@ -387,17 +384,17 @@ impl Fetcher {
     async fn unanswered(&mut self, error: &PeerError) {
         tracing::debug!(leader = self.leader, "fetch failed: {error}");
         self.abandon();
-        // The connection has a backoff of its own; a leader that is back must not be waited for.
+        // Keep this short to notice a returning leader. The connection has a separate backoff.
         tokio::time::sleep(self.replication.settings.backoff.min(MAX_PAUSE)).await;
     }
 }
 
-/// Whether an answer may make the log be cut.
+/// Returns whether the response may require truncation.
 fn cuts_log(data: &PartitionData) -> bool {
     data.error_code != ErrorCode::NONE.0 || data.diverging_epoch.end_offset >= 0
 }
 
-/// Whether an answer has something to write or to cut: what is asked next is another thing then, or the same once more.
+/// Returns whether the response requires an append or truncation, so the position must be resent.
 fn brings_work(data: &PartitionData) -> bool {
     cuts_log(data) || !data.records.is_empty()
 }

@@ -7,8 +7,8 @@ use protocol::Uuid;
 
 use crate::partition::{Partition, PartitionsView};
 
-/// The partitions that follow a leader, as of the last view. A partition gets another leader only together with a new entry of its
-/// topic in the view, so the partitions of other topics are not asked again.
+/// The followed partitions as of the last view. A leader change always replaces the topic's entry,
+/// so only changed topics are rescanned.
 #[derive(Debug, Default)]
 pub(super) struct Followed {
     view: Arc<PartitionsView>,
@@ -16,7 +16,7 @@ pub(super) struct Followed {
 }
 
 impl Followed {
-    /// Goes by a newer view. Returns whether that concerns a partition that follows, or did.
+    /// Applies a newer view. Returns whether any current or former follower is affected.
     pub(super) fn update(&mut self, view: Arc<PartitionsView>) -> bool {
         let mut is_concerned = false;
         for (before, now) in view.changes_since(&self.view) {

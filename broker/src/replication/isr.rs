@@ -13,22 +13,21 @@ use crate::clock::Clock;
 use crate::image_cell::ImageCell;
 use crate::partition::{Partition, PartitionProposal, Partitions};
 
-/// Pause after proposals without effect: the controller, or the metadata, is on its way.
+/// Delay after unresolved proposals, while waiting for a controller or metadata.
 const BACKOFF: Duration = Duration::from_millis(50);
-/// Longest and shortest time between looks at who lags.
+/// Bounds of the lag check interval.
 const MAX_PERIOD: Duration = Duration::from_secs(5);
 const MIN_PERIOD: Duration = Duration::from_millis(50);
 
-/// Who decides about in-sync replicas: the controller, by AlterPartition (KIP-497).
+/// Submits ISR changes to the controller with AlterPartition (KIP-497).
 pub(crate) trait IsrChanges: Send + Sync + Debug {
-    /// Asks for changes and waits for the outcomes, one for each proposal in order; what has no outcome (no answer, no
-    /// controller) is [`IsrOutcome::Unknown`]. -1 as a broker epoch in a proposal stands for "not known"; this broker's own is
-    /// for the implementation to fill in.
+    /// Returns one outcome per proposal, in order, or [`IsrOutcome::Unknown`] without a response. A
+    /// broker epoch of -1 means unknown. The implementation fills in this broker's epoch.
     fn alter_partitions(&self, proposals: Vec<PartitionProposal>)
     -> BoxFuture<'_, Vec<IsrOutcome>>;
 }
 
-/// Looks who lags, and who has caught up, by the clock and when a follower's fetch says so.
+/// Shrinks and expands ISRs, periodically and when a follower catches up.
 #[derive(Debug)]
 pub(super) struct IsrManager {
     pub(super) partitions: Arc<Partitions>,
@@ -56,7 +55,7 @@ impl IsrManager {
             tokio::select! {
                 () = pause, if undecided => all = true,
                 () = self.partitions.isr_wanted().notified(), if !undecided => all = false,
-                // What came up while the last batch was under way.
+                // Handle changes that arose during the last batch.
                 () = tokio::task::yield_now(), if sent && !undecided => all = false,
                 () = tokio::time::sleep(period) => all = true,
                 () = shutdown.cancelled() => return,
@@ -64,7 +63,8 @@ impl IsrManager {
         }
     }
 
-    /// Says which replicas of this broker nobody may count on. The metadata tells what became of it; what is refused is said again.
+    /// Sends pending withdrawals. Results arrive through the metadata, and rejected ones are
+    /// retried.
     async fn withdraw(&self) {
         let due = self.partitions.withdrawals(&self.image.load());
         if due.is_empty() {
@@ -78,8 +78,8 @@ impl IsrManager {
         }
     }
 
-    /// One batch of proposals: of all partitions, or of those whose followers have caught up. Returns whether one of them was
-    /// not decided, and whether there was any.
+    /// Sends proposals for all partitions, or only those with caught-up followers. Returns whether
+    /// any was unresolved and whether any was sent.
     async fn propose(&self, all: bool) -> (bool, bool) {
         let image = self.image.load();
         let now_ms = self.clock.monotonic_ms() as i64;
@@ -113,7 +113,7 @@ impl IsrManager {
     }
 }
 
-/// Whether the metadata lets a node join the in-sync replicas under the broker epoch that it fetches under (KIP-903).
+/// Returns whether the node may join the ISR with this broker epoch (KIP-903).
 fn is_eligible(image: &MetadataImage, id: i32, epoch: i64) -> bool {
     image.broker(id).is_some_and(|b| b.is_active() && (epoch < 0 || epoch == b.epoch))
 }

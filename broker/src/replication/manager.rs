@@ -17,7 +17,6 @@ use crate::image_cell::ImageCell;
 use crate::partition::{Partition, Partitions};
 use crate::peers::Peers;
 
-/// What replication works with.
 #[derive(Debug, Clone)]
 pub(crate) struct Replication {
     pub(crate) node_id: i32,
@@ -31,17 +30,17 @@ pub(crate) struct Replication {
     pub(crate) changes: Arc<dyn IsrChanges>,
 }
 
-/// Fetchers from one leader that are made at most, whatever is configured.
+/// Hard limit on fetchers per leader.
 const MAX_FETCHERS: u64 = 1_000;
 
-/// The partitions that one fetcher is to fetch, as of now.
+/// A fetcher's current partition assignment.
 pub(super) type Feed = watch::Sender<Arc<[Arc<Partition>]>>;
 
-/// A leader broker, and which of the fetchers from it.
+/// A leader id and fetcher index.
 type Source = (i32, u16);
 
 impl Replication {
-    /// Starts the manager of fetchers and that of in-sync replicas; both end with `shutdown`.
+    /// Starts the fetcher manager and the ISR manager, which run until `shutdown`.
     pub(crate) fn start(self, tasks: &TaskTracker, shutdown: &CancellationToken) {
         let isr = IsrManager {
             partitions: Arc::clone(&self.partitions),
@@ -60,7 +59,7 @@ impl Replication {
         let mut changes = self.partitions.changes();
         loop {
             changes.mark_unchanged();
-            // Registered before the image is looked at: one that comes in between is not missed.
+            // Register before reading the image, so that no update is missed.
             let mut published = std::pin::pin!(self.image.published());
             published.as_mut().enable();
             let before = std::mem::replace(&mut per_leader, self.fetchers());
@@ -75,7 +74,7 @@ impl Replication {
         }
     }
 
-    /// Gives each fetcher its partitions, and starts those that are missing.
+    /// Assigns partitions to fetchers and starts missing fetchers.
     fn feed(
         &self,
         fetchers: &mut HashMap<Source, Feed>,

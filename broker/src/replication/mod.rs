@@ -1,21 +1,21 @@
-//! Replication between brokers: who fetches what from whom, and who is in sync.
+//! Replication between brokers: follower fetching and ISR management.
 //!
-//! | file | what |
+//! | file | purpose |
 //! |---|---|
-//! | [`manager`] | follows the partitions' assignment: starts and feeds fetchers, one a leader broker and number |
-//! | [`followed`] | the partitions that follow a leader, kept up by what changes |
+//! | [`manager`] | starts fetchers per leader and assigns their partitions |
+//! | [`followed`] | the incrementally maintained set of followed partitions |
 //! | [`fetcher`] | one long poll after another to one leader; flushes, truncates, backs off |
-//! | [`session`] | what the leader knows already, so that a request names only what has changed (KIP-227) |
-//! | [`answer`] | what one partition does with its part of a leader's answer |
+//! | [`session`] | incremental fetch sessions (KIP-227) |
+//! | [`answer`] | applies a fetch response to one partition |
 //! | [`isr`] | proposes changes of in-sync replicas to the controller ([`IsrChanges`]) |
-//! | [`alter_partition`] | those proposals as Kafka's message, for whoever sends it |
+//! | [`alter_partition`] | encodes those proposals |
 //! | [`selector`] | the replica that a consumer should read from (KIP-392) |
 //!
-//! Decisions are [`replica::Replica`]'s; here are time, requests and blocking work.
+//! [`replica::Replica`] makes the decisions. This module adds time, requests and blocking work.
 //!
-//! Invariants: a partition that fails (its disk, a leader's refusal, a bad batch) waits alone, the others go on; a fetch goes
-//! out only when everything before its position is as durable as the rules ask for; without a registration in this process's
-//! life (a broker epoch) nothing is fetched, so that no leader takes this broker for its predecessor (KIP-903).
+//! Invariants: a failing partition backs off without affecting others. A fetch is sent only once
+//! the records before its offset are as durable as configured. Nothing is fetched before this
+//! process has a broker epoch, so no leader mistakes it for its predecessor (KIP-903).
 
 pub(crate) mod alter_partition;
 mod answer;
@@ -34,7 +34,6 @@ pub(crate) use isr::IsrChanges;
 pub(crate) use manager::Replication;
 pub(crate) use selector::{preferred_replica, reads_near};
 
-/// Kafka's configs of replication, as they hold for this process.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ReplicationSettings {
     /// `replica.fetch.wait.max.ms`.

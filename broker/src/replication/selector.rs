@@ -2,7 +2,7 @@ use quorum::MetadataImage;
 
 use crate::config::Configs;
 
-/// Kafka's name for the choice by rack; any package is taken.
+/// Kafka's rack-aware selector class. Any package is accepted.
 const RACK_AWARE: &str = "RackAwareReplicaSelector";
 
 /// Whether consumers are sent to replicas in their own rack (`replica.selector.class`).
@@ -11,8 +11,8 @@ pub(crate) fn reads_near(configs: &Configs, image: &MetadataImage) -> bool {
     class.is_some_and(|class| class.rsplit('.').next() == Some(RACK_AWARE))
 }
 
-/// The replica that a consumer in `rack` should read from instead of this leader: the one in its rack that has most, if the
-/// leader is in another rack (Kafka's `RackAwareReplicaSelector`). `candidates` gives node ids and how far they are.
+/// Returns the most caught-up replica in `rack` if the leader is in another, like Kafka's
+/// `RackAwareReplicaSelector`. `candidates` yields node ids and end offsets.
 pub(crate) fn preferred_replica(
     image: &MetadataImage,
     leader: i32,

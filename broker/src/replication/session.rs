@@ -1,4 +1,4 @@
-//! What the leader knows of one fetcher's partitions (KIP-227): a request names only what has changed since.
+//! The follower side of incremental fetch sessions (KIP-227).
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -11,23 +11,23 @@ use replica::FetchPosition;
 use super::fetcher::Key;
 use crate::partition::Partition;
 
-/// A partition and where it is fetched from now on.
+/// A partition and its new fetch position.
 #[derive(Debug)]
 pub(super) struct Named {
     pub(super) key: Key,
     pub(super) partition: Arc<Partition>,
     pub(super) position: FetchPosition,
-    /// Most bytes of it in one response.
+    /// Maximum bytes per response for this partition.
     pub(super) max_bytes: i32,
 }
 
 /// The follower's end of a fetch session.
 #[derive(Debug, Default)]
 pub(super) struct Session {
-    /// 0: there is none yet, the next request begins one.
+    /// The session id, or 0 if the next request must create one.
     id: i32,
     epoch: i32,
-    /// What the leader has been told, or is being told by the request under way.
+    /// The positions sent to the leader, including the in-flight request's.
     known: HashMap<Key, Known>,
 }
 
@@ -35,18 +35,19 @@ pub(super) struct Session {
 struct Known {
     partition: Arc<Partition>,
     position: FetchPosition,
-    /// The leader has answered with something to do: it is told the outcome in any case.
+    /// Whether the position must be resent because the last response required work.
     stale: bool,
 }
 
 impl Session {
-    /// Forgets the session, but not its id: the next request ends it.
+    /// Resets the session, keeping its id so that the next request closes it.
     pub(super) fn abandon(&mut self) {
         self.epoch = 0;
         self.known.clear();
     }
 
-    /// Whether the next request begins a session: a leader that keeps sessions answers it at once.
+    /// Returns whether the next request creates a session. Leaders with sessions answer it
+    /// immediately.
     pub(super) fn begins(&self) -> bool {
         self.epoch == 0
     }
@@ -63,14 +64,14 @@ impl Session {
         self.known.contains_key(key)
     }
 
-    /// Whether the leader need not be told this position.
+    /// Returns whether the leader already has this position.
     pub(super) fn knows(&self, key: &Key, of: &Arc<Partition>, position: &FetchPosition) -> bool {
         self.known.get(key).is_some_and(|known| {
             !known.stale && known.position == *position && Arc::ptr_eq(&known.partition, of)
         })
     }
 
-    /// The leader is about to be told.
+    /// Records the changes about to be sent.
     pub(super) fn name(&mut self, named: &[Named], forgotten: &[Key]) {
         for key in forgotten {
             self.known.remove(key);
@@ -81,7 +82,7 @@ impl Session {
         }
     }
 
-    /// The request that tells it.
+    /// Writes the changes into a request.
     pub(super) fn fill(
         &self,
         mut request: FetchRequest,
@@ -109,7 +110,7 @@ impl Session {
             }
         }
         let mut topics: HashMap<Uuid, Vec<i32>> = HashMap::new();
-        // A session that begins has nothing to forget.
+        // A new session has no partitions to forget.
         for (topic_id, partition) in forgotten.iter().filter(|_| self.epoch > 0) {
             topics.entry(*topic_id).or_default().push(*partition);
         }
@@ -124,7 +125,8 @@ impl Session {
         request
     }
 
-    /// The leader has taken the request. Returns whether it keeps a session: everything is named each time otherwise.
+    /// Handles a response. Returns whether the leader keeps a session, without which every fetch is
+    /// full.
     pub(super) fn answered(&mut self, session_id: i32) -> bool {
         if self.epoch == 0 {
             self.id = session_id;
@@ -138,7 +140,7 @@ impl Session {
         kept
     }
 
-    /// The partition of an answer, and the position that it is an answer to. `brings_work`: see `stale`.
+    /// Returns a response entry's partition and requested position. `brings_work` sets `stale`.
     pub(super) fn take(
         &mut self,
         key: &Key,
@@ -149,7 +151,7 @@ impl Session {
         Some((Arc::clone(&known.partition), known.position))
     }
 
-    /// The leader no longer knows it, or is told anew.
+    /// Forgets a partition, so that it is sent again.
     pub(super) fn drop(&mut self, key: &Key) {
         self.known.remove(key);
     }

@@ -1,4 +1,5 @@
-//! Who may use `/safety/` once the inter-broker listener has TLS: Describe on the cluster to ask, Alter to act.
+//! Authorization for `/safety/` when the inter-broker listener uses TLS. Reads need Describe on the
+//! cluster, and actions need Alter.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -21,12 +22,12 @@ use crate::listener::Listener;
 use crate::login::is_password_of;
 use crate::session::{Identity, Proof};
 
-/// The TLS and the logins of the admin port.
+/// TLS and authentication for the admin port.
 #[derive(Debug)]
 pub(crate) struct Access {
     pub(crate) https: Https,
     logins: Logins,
-    /// The listener serves clients without TLS as `User:ANONYMOUS`, and so does the port.
+    /// Whether to serve plaintext clients as `User:ANONYMOUS`, as the listener does.
     allows_anonymous: bool,
 }
 
@@ -42,7 +43,7 @@ impl Access {
                 .get(key)
                 .is_some_and(|given| given.trim().eq_ignore_ascii_case(value))
         };
-        // On a listener with SASL, a certificate is no login.
+        // On a SASL listener, a certificate does not authenticate.
         let has_sasl = listener.protocol.has_sasl();
         Ok(Some(Access {
             https: Https::new(&listener.properties, !has_sasl)?,
@@ -94,7 +95,7 @@ async fn verify(
     }
 }
 
-/// Lets a request pass whose sender has the right for it. Users and ACLs are known once the broker serves.
+/// Authorizes a request. Users and ACLs are available once the broker is serving.
 pub(super) async fn admit(
     State((access, slot)): State<(Arc<Access>, Arc<Slot>)>,
     request: Request,

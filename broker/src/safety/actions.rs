@@ -1,4 +1,4 @@
-//! What is done for whoever asks. All of it is in the metadata log, so it goes on after any interruption.
+//! Mutating endpoints. Their state is in the metadata log, so they resume after any interruption.
 
 use std::sync::Arc;
 
@@ -14,19 +14,16 @@ use super::questions::{NotActive, confirm, spread_aside};
 use super::{Safety, minimum, survey};
 use crate::cluster::SubmitError;
 
-/// Partitions that are being moved at a time: bounds what a move costs those who use the cluster.
+/// Maximum concurrent reassignments, to limit the impact on clients.
 const MAX_MOVING: usize = 50;
-/// Moves that are planned ahead at most, to say how many there will be.
+/// Maximum moves planned for an estimate.
 pub(super) const MAX_PROPOSED: usize = 10_000;
 
-/// Why an action was not carried out.
 #[derive(Debug)]
 pub(super) enum ActionError {
-    /// Another node may do it.
+    /// This node is not the active controller.
     NotActive(Option<i32>),
-    /// It is refused.
     Refused(String),
-    /// What it is about does not exist.
     Missing(String),
 }
 
@@ -73,14 +70,14 @@ pub(super) async fn spread_out(safety: &Safety) -> Result<MovesAnswer, ActionErr
     let next = spread_aside(&image, &survey, MAX_MOVING).await?;
     let (planned, blocked) = begin(safety, next, false).await?;
     let moving = under_way(&safety.cluster.image());
-    // The caller takes an answer without moves for the end, and would not ask again.
+    // The caller would treat an empty plan as completion and not retry.
     if moving + planned == 0
         && let Some(id) = unanswered.into_iter().filter(|id| image.is_active(*id)).min()
     {
         let why = format!("broker {id} did not answer the request for its free disk space");
         return Err(ActionError::Refused(why));
     }
-    // Moves that are refused must not look like moves to come.
+    // Rejected moves must not be reported as pending.
     let to_come = if moving + planned == 0 { 0 } else { whole.moves.len().saturating_sub(planned) };
     Ok(MovesAnswer {
         planned,
@@ -125,8 +122,8 @@ pub(super) async fn resize_topic(
     })
 }
 
-/// Moves that a resize waits for: its own, or those of other topics where they leave it no room. Were there none, whoever asks would take it
-/// that nothing can move.
+/// Counts the moves that a resize waits for, including other topics' if they use up the limit. Zero
+/// would suggest that nothing can move.
 fn awaited(own: usize, is_blocked: bool, all: usize) -> usize {
     if own == 0 && !is_blocked && all >= MAX_MOVING { all } else { own }
 }
@@ -163,7 +160,7 @@ pub(super) async fn unregister(safety: &Safety, broker_id: i32) -> Result<(), Ac
         )));
     }
     match safety.cluster.controller.submit(UnregisterBroker { broker_id }).await? {
-        // One that is not registered (any more) is what was asked for.
+        // An unregistered broker is already in the desired state.
         Ok(()) | Err(UnregisterError::NotRegistered(_)) => Ok(()),
         Err(error @ UnregisterError::LastReplica { .. }) => {
             Err(ActionError::Refused(error.to_string()))
@@ -210,7 +207,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_resize_waits_for_moves_that_leave_it_no_room() {
+    fn resize_waits_for_other_moves_at_limit() {
         assert_eq!(awaited(0, false, MAX_MOVING), MAX_MOVING);
         assert_eq!(awaited(0, true, MAX_MOVING), 0, "something else is in its way");
         assert_eq!(awaited(0, false, MAX_MOVING - 1), 0, "it has unused capacity");

@@ -7,17 +7,17 @@ use quorum::node::{QuorumStatus, ReplicaStatus};
 use quorum::safety::{Reason, Verdict};
 use serde::Serialize;
 
-/// Moves of a proposal that are listed.
+/// Maximum moves listed in a proposal.
 const MAX_SHOWN: usize = 100;
 
-/// To `/safety/restart`.
+/// Response of `/safety/restart`.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct RestartAnswer {
     pub(super) safe: bool,
     pub(super) brokers: Vec<i32>,
     pub(super) reasons: Vec<ReasonAnswer>,
-    /// What will be unavailable meanwhile, whatever is done.
+    /// Outages that waiting cannot prevent.
     pub(super) unavoidable: Vec<ReasonAnswer>,
     /// Partitions led, by broker.
     pub(super) leaders: BTreeMap<i32, usize>,
@@ -25,7 +25,7 @@ pub(super) struct RestartAnswer {
     pub(super) controller: i32,
 }
 
-/// One thing that says no.
+/// A reason not to stop the brokers.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ReasonAnswer {
@@ -37,7 +37,7 @@ pub(super) struct ReasonAnswer {
     message: String,
 }
 
-/// To `/safety/replicas`.
+/// Response of `/safety/replicas`.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ReplicasAnswer {
@@ -45,11 +45,11 @@ pub(super) struct ReplicasAnswer {
     leaders: usize,
     moving: usize,
     bytes_left: u64,
-    /// Replicas that are not in sync, and can be.
+    /// Out-of-sync replicas that can catch up.
     behind: usize,
-    /// Partitions of which no other active broker has everything.
+    /// Partitions with no complete replica on another active broker.
     sole: usize,
-    /// Replicas of partitions that only an unclean election gives a leader.
+    /// Replicas of partitions that need an unclean election.
     unelectable: usize,
     topics: Vec<String>,
     sole_topics: Vec<String>,
@@ -57,14 +57,14 @@ pub(super) struct ReplicasAnswer {
     blocked: Vec<BlockedAnswer>,
 }
 
-/// What keeps a topic where it is.
+/// The reason a topic cannot move.
 #[derive(Debug, Serialize)]
 pub(super) struct BlockedAnswer {
     topic: String,
     message: String,
 }
 
-/// To `/safety/evacuate` and `/safety/spread`.
+/// Response of `/safety/evacuate` and `/safety/spread`.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct MovesAnswer {
@@ -76,11 +76,11 @@ pub(super) struct MovesAnswer {
     pub(super) left: usize,
     pub(super) bytes_left: u64,
     pub(super) blocked: Vec<BlockedAnswer>,
-    /// What was not known when it was planned.
+    /// Notes on data that was missing during planning.
     pub(super) notes: Vec<String>,
 }
 
-/// To `GET /safety/spread`.
+/// Response of `GET /safety/spread`.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ProposalAnswer {
@@ -90,14 +90,13 @@ pub(super) struct ProposalAnswer {
     bytes: u64,
     /// Partitions that are being moved already.
     moving: usize,
-    /// The first of them.
+    /// The first proposed moves.
     partitions: Vec<MoveAnswer>,
     blocked: Vec<BlockedAnswer>,
-    /// What was not known when it was planned.
+    /// Notes on data that was missing during planning.
     notes: Vec<String>,
 }
 
-/// A partition that would be moved.
 #[derive(Debug, Serialize)]
 struct MoveAnswer {
     topic: String,
@@ -106,7 +105,7 @@ struct MoveAnswer {
     to: Vec<i32>,
 }
 
-/// To `GET /safety/bandwidth`.
+/// Response of `GET /safety/bandwidth`.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct BandwidthAnswer {
@@ -114,7 +113,7 @@ pub(super) struct BandwidthAnswer {
     pub(super) bytes_per_second: Option<i64>,
 }
 
-/// To `GET /safety/features`.
+/// Response of `GET /safety/features`.
 #[derive(Debug, Serialize)]
 pub(super) struct FeaturesAnswer {
     pub(super) features: Vec<FeatureAnswer>,
@@ -126,24 +125,24 @@ pub(super) struct FeatureAnswer {
     pub(super) name: &'static str,
     /// 0 if it is off.
     pub(super) level: i16,
-    /// What the active controller supports.
+    /// The highest level that the active controller supports.
     pub(super) highest: i16,
 }
 
-/// To `/safety/drain`.
+/// Response of `/safety/drain`.
 #[derive(Debug, Serialize)]
 pub(super) struct DrainAnswer {
     pub(super) moved: usize,
     pub(super) left: usize,
 }
 
-/// To `/safety/stop-moves`.
+/// Response of `/safety/stop-moves`.
 #[derive(Debug, Serialize)]
 pub(super) struct StopAnswer {
     pub(super) cancelled: usize,
 }
 
-/// A refusal, or that there is no answer here.
+/// An error response.
 #[derive(Debug, Serialize)]
 pub(super) struct Message {
     pub(super) message: String,
@@ -151,7 +150,7 @@ pub(super) struct Message {
     pub(super) controller: Option<i32>,
 }
 
-/// To `/safety/quorum`.
+/// Response of `/safety/quorum`.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct QuorumAnswer {
@@ -168,9 +167,9 @@ struct VoterAnswer {
     id: i32,
     directory_id: String,
     log_end_offset: Option<u64>,
-    /// Records that it does not have yet.
+    /// The lag in records.
     lag: Option<u64>,
-    /// Milliseconds since it last had everything.
+    /// Milliseconds since it was last caught up.
     last_caught_up_ms: Option<u64>,
 }
 
@@ -243,12 +242,12 @@ impl ReplicasAnswer {
     }
 }
 
-/// What is not known of the brokers, for people.
+/// Returns human-readable notes on missing broker data.
 pub(super) fn notes(survey: &Survey) -> Vec<String> {
     survey.traffic.note().map(str::to_owned).into_iter().collect()
 }
 
-/// One a topic: its partitions say the same.
+/// Returns one entry per topic, since its partitions share a reason.
 pub(super) fn blocked_answers(blocked: Vec<Blocked>) -> Vec<BlockedAnswer> {
     let mut answers: Vec<BlockedAnswer> = Vec::new();
     for Blocked { topic, why } in blocked {

@@ -1,5 +1,5 @@
-//! What moves of partitions may take of each broker: the cluster-wide default of `reassignment.replication.throttled.rate`, set as
-//! IncrementalAlterConfigs sets it. It is in the metadata log, so it holds for moves that were begun before, too.
+//! The cluster-wide default of `reassignment.replication.throttled.rate`, set as by
+//! IncrementalAlterConfigs. It is stored in the metadata log and also applies to moves in progress.
 
 use quorum::MetadataImage;
 use quorum::controller::ConfigOp;
@@ -20,7 +20,7 @@ pub(super) async fn ask(safety: &Safety) -> Result<BandwidthAnswer, NotActive> {
     Ok(BandwidthAnswer { bytes_per_second })
 }
 
-/// Sets it, or takes it away.
+/// Sets or removes the limit.
 pub(super) async fn limit(safety: &Safety, rate: Option<i64>) -> Result<(), ActionError> {
     confirm(safety).await?;
     let wanted = rate.map(|rate| rate.to_string());

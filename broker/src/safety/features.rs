@@ -1,5 +1,5 @@
-//! The levels of the features that all nodes have to support (KIP-584). After an upgrade they stay where they were, so that the older
-//! version can still be started, until somebody raises them.
+//! Feature levels (KIP-584). An upgrade leaves them unchanged, which allows a downgrade until they
+//! are raised explicitly.
 
 use quorum::features::{Feature, SUPPORTED};
 
@@ -21,7 +21,8 @@ pub(super) async fn ask(safety: &Safety) -> Result<FeaturesAnswer, NotActive> {
     Ok(FeaturesAnswer { features: SUPPORTED.iter().map(answer).collect() })
 }
 
-/// Raises all of them to the highest level that this version supports, or none if any node does not support one.
+/// Raises all of them to the highest level that this version supports, or none if any node does not
+/// support one.
 pub(super) async fn raise(safety: &Safety) -> Result<(), ActionError> {
     confirm(safety).await?;
     features::raise(&safety.cluster).await.map(drop).map_err(ActionError::Refused)

@@ -16,18 +16,16 @@ use super::answers::Message;
 use super::questions::{self, NotActive};
 use super::{Safety, Slot, bandwidth, features};
 
-/// The cluster's id.
 const CLUSTER_ID: HeaderName = HeaderName::from_static("vltava-cluster-id");
-/// Where this node's metadata log ends, as far as it is committed.
+/// This node's committed metadata offset.
 const METADATA_OFFSET: HeaderName = HeaderName::from_static("vltava-metadata-offset");
-/// Brokers that one question may name.
+/// Maximum brokers per request.
 const MAX_BROKERS: usize = 1_000;
 /// Replicas that a partition may have.
 const MAX_REPLICAS: usize = 1_000;
 
 type Ready = State<Arc<Slot>>;
 
-/// The paths of this module.
 pub(crate) fn router(slot: Arc<Slot>, access: Option<Access>) -> Router {
     let routes = Router::new()
         .route("/safety/restart", get(restart))
@@ -47,8 +45,8 @@ pub(crate) fn router(slot: Arc<Slot>, access: Option<Access>) -> Router {
     routes.route_layer(middleware::from_fn_with_state((Arc::new(access), slot), admit))
 }
 
-/// Adds to each answer which cluster it is about, and how much this node knows of its metadata: whoever asks may know more, and
-/// then this is not the cluster that was meant.
+/// Adds the cluster id and metadata offset to each response, so callers can detect a wrong or stale
+/// cluster.
 async fn say_who_answers(State(slot): Ready, request: Request, next: Next) -> Response {
     let mut response = next.run(request).await;
     let Some(safety) = slot.get() else { return response };

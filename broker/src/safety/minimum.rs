@@ -1,5 +1,5 @@
-//! On how many copies `__transaction_state` acknowledges, as it gets more or fewer of them. It has a `min.insync.replicas` of its own, which
-//! nobody else would change with the number of its replicas.
+//! Adjusts the `min.insync.replicas` override of `__transaction_state` when its replication factor
+//! changes, which nothing else would do.
 
 use quorum::MetadataImage;
 use quorum::controller::ConfigOp;
@@ -14,9 +14,10 @@ use crate::transactions::{TRANSACTIONS_MIN_ISR, transactions_min_isr};
 
 const MIN_ISR: &str = "min.insync.replicas";
 
-/// Why a topic must not have so few replicas: they are fewer than the copies on which it has to acknowledge.
+/// Returns an error if the replication factor would be below the topic's minimum ISR.
 ///
-/// What `__transaction_state` itself has was written when it was made. A person changes the brokers' configuration, as for other topics.
+/// The override on `__transaction_state` dates from its creation. Administrators change the broker
+/// config instead, as for other topics.
 pub(super) fn forbids(
     configs: &Configs,
     image: &MetadataImage,
@@ -44,7 +45,7 @@ pub(super) fn forbids(
     })
 }
 
-/// Sets what goes with more replicas, before there are more.
+/// Raises the minimum ISR before replicas are added.
 pub(super) async fn raise(
     safety: &Safety,
     topic: &TopicImage,
@@ -66,7 +67,8 @@ pub(super) async fn raise(
     set_config(safety, resource, MIN_ISR, ConfigOp::Set(fitting.to_string())).await
 }
 
-/// What to set instead of `now`. One that is higher than what goes with the former number of replicas is a person's.
+/// Returns the new minimum. A value above the default for the old replica count was set by an
+/// administrator.
 fn fitting(now: i64, of: impl Fn(usize) -> i64, (before, after): (usize, usize)) -> Option<i64> {
     let fitting = of(after);
     (now < fitting || (now > fitting && now == of(before))).then_some(fitting)
@@ -77,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_minimum_goes_with_the_number_of_replicas() {
+    fn minimum_follows_replication_factor() {
         let of = |replicas: usize| if replicas == 2 { 1 } else { 2 };
         for (now, before, after, expected) in [
             (2, 1, 3, None),

@@ -1,37 +1,37 @@
-//! What an operator asks before it touches brokers, and what it has done with them: on the admin port, as JSON.
+//! JSON endpoints on the admin port for the operator's safety checks and maintenance actions.
 //!
-//! | path | what |
+//! | path | purpose |
 //! |---|---|
-//! | `GET /safety/restart?brokers=1,2` | may these stop together now; if not, which partitions say no |
-//! | `GET /safety/replicas?brokers=1` | what is still on them, how much of it is not in sync, what is in sync nowhere else, and what has no leader until an unclean election |
-//! | `GET /safety/quorum` | how far each controller is |
+//! | `GET /safety/restart?brokers=1,2` | whether these brokers may stop together, and the blocking partitions |
+//! | `GET /safety/replicas?brokers=1` | their remaining, lagging, sole and unelectable replicas |
+//! | `GET /safety/quorum` | each controller's progress |
 //! | `POST /safety/drain?brokers=1` | moves their leaderships away |
 //! | `POST /safety/evacuate?brokers=1` | plans the next moves off them |
-//! | `GET /safety/spread` | which moves would even the brokers out, and how many bytes they copy |
+//! | `GET /safety/spread` | the moves that would balance the brokers, and their size |
 //! | `POST /safety/spread` | plans the next of those moves; 409 if there is none while an active broker does not answer |
-//! | `GET /safety/bandwidth` | what limits the bytes a second that moves take of a broker |
-//! | `POST /safety/bandwidth?bytesPerSecond=N` | limits them; without a number, as if no limit had been set |
-//! | `GET /safety/features` | the levels of features that the cluster has agreed on, and the highest that this version supports |
-//! | `POST /safety/features` | raises them to these |
+//! | `GET /safety/bandwidth` | the per-broker reassignment throttle |
+//! | `POST /safety/bandwidth?bytesPerSecond=N` | sets the throttle, or removes it without a value |
+//! | `GET /safety/features` | finalized and maximum supported feature levels |
+//! | `POST /safety/features` | raises all levels to their maximum |
 //! | `POST /safety/resize?topic=t&replicas=3` | plans the next moves towards that many replicas of each partition |
 //! | `POST /safety/stop-moves?brokers=1` | stops moves off them |
-//! | `POST /safety/unregister?broker=1` | takes a broker without replicas out of the cluster |
+//! | `POST /safety/unregister?broker=1` | unregisters a broker that has no replicas |
 //!
-//! Only the active controller answers, and only after a majority of the voters has fetched from it since the question came:
-//! an answer from before another election would be worth nothing. Any other node says 503 and who it thinks is active.
-//! Whoever gets no answer must take it for a no. With each answer come the cluster's id (`vltava-cluster-id`) and where this node's
-//! metadata log ends (`vltava-metadata-offset`): an answer from a node that knows less than whoever asks is none.
+//! Only the active controller responds, after a majority of voters has confirmed its leadership
+//! since the request arrived. Other nodes return 503 and the controller they know. Callers must
+//! treat no response as unsafe. Each response has `vltava-cluster-id` and `vltava-metadata-offset`
+//! headers, and must be discarded if it is older than the caller's knowledge.
 //!
-//! | file | what |
+//! | file | purpose |
 //! |---|---|
 //! | [`http`] | paths, queries, status codes |
-//! | [`access`] | who may ask and act |
-//! | [`answers`] | the JSON |
-//! | [`questions`], [`actions`] | what is behind each path |
-//! | [`bandwidth`] | the limit of what moves take |
+//! | [`access`] | authorization |
+//! | [`answers`] | JSON response types |
+//! | [`questions`], [`actions`] | handlers |
+//! | [`bandwidth`] | the reassignment throttle |
 //! | [`features`] | levels of features |
-//! | [`minimum`] | on how many copies a topic acknowledges that gets more or fewer |
-//! | [`survey`] | bytes of partitions, traffic and room on disks, from the brokers that have them |
+//! | [`minimum`] | minimum ISR adjustment on resize |
+//! | [`survey`] | partition sizes, traffic and free disk space |
 
 use std::sync::{Arc, OnceLock, Weak};
 

@@ -1,4 +1,4 @@
-//! What is asked: nothing changes.
+//! Read-only endpoints.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,14 +14,14 @@ use super::actions::MAX_PROPOSED;
 use super::answers::{ProposalAnswer, QuorumAnswer, ReplicasAnswer, RestartAnswer, notes};
 use super::{Safety, survey};
 
-/// How long a question waits for a majority that confirms this controller.
+/// Timeout for a majority to confirm this controller.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// This node cannot say.
 #[derive(Debug)]
 pub(super) struct NotActive(pub(super) Option<i32>);
 
-/// Waits until this node is known to have been the active controller after the question, and its image is as new.
+/// Confirms that this node was the active controller after the request arrived, with a current
+/// image.
 pub(super) async fn confirm(safety: &Safety) -> Result<QuorumStatus, NotActive> {
     let elsewhere = || NotActive(safety.cluster.quorum.leader().node_id);
     if !safety.cluster.quorum.leads() {
@@ -59,7 +59,7 @@ pub(super) async fn replicas(
     Ok(ReplicasAnswer::of(remaining(&image, &survey.sizes, brokers), blocked))
 }
 
-/// Plans on a thread that may take its time: with many partitions it takes seconds.
+/// Plans on a blocking thread, since many partitions take seconds.
 pub(super) async fn spread_aside(
     image: &Arc<MetadataImage>,
     survey: &Arc<Survey>,
@@ -67,7 +67,7 @@ pub(super) async fn spread_aside(
 ) -> Result<Plan, NotActive> {
     let (image, survey) = (Arc::clone(image), Arc::clone(survey));
     let planning = tokio::task::spawn_blocking(move || spread(&image, &survey, max_moving));
-    // No plan must not read as nothing to do.
+    // A failure must not look like an empty plan.
     planning.await.map_err(|_| NotActive(None))
 }
 

@@ -1,5 +1,5 @@
-//! What brokers hold, what room they have and what traffic: each knows its own (DescribeLogDirs, and PartitionTraffic, one of
-//! our own), the active controller asks all of them.
+//! Collects sizes, free space and traffic from all brokers with DescribeLogDirs and the custom
+//! PartitionTraffic API.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -18,16 +18,16 @@ use crate::peers::Channel;
 
 const LOG_DIRS_VERSION: i16 = 4;
 const TRAFFIC_VERSION: i16 = 0;
-/// A broker that does not answer in time counts as one with empty partitions and without room; without its traffic nothing is
-/// planned by traffic.
+/// A broker that times out counts as having empty partitions and no free space, and disables
+/// traffic-based planning.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What all brokers say.
+/// Queries all brokers.
 pub(super) async fn gather(safety: &Safety) -> Survey {
     gather_with_unanswered(safety).await.0
 }
 
-/// What all brokers say, and the ids of those that have not described their log directories.
+/// Queries all brokers, and also returns those that did not describe their log directories.
 pub(super) async fn gather_with_unanswered(safety: &Safety) -> (Survey, Vec<i32>) {
     let image = safety.cluster.image();
     let ids: HashSet<i32> = image
@@ -73,7 +73,7 @@ fn report(
         let total = u64::try_from(dir.total_bytes).ok()?;
         Some((total, u64::try_from(dir.usable_bytes).ok()?))
     });
-    // Of several log directories a new replica may get any.
+    // A new replica may land in any directory, so use the fullest.
     let disk = disks.min_by_key(|(_, usable)| *usable);
     let mut sizes = Vec::new();
     for topic in dirs.into_iter().flat_map(|dir| dir.topics) {
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_broker_does_not_say_is_not_taken_for_zero() {
+    fn missing_values_are_not_treated_as_zero() {
         let image = MetadataImage::default();
         let of = |dirs, traffic| {
             let report = report(&image, 1, dirs, traffic);
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn of_several_directories_the_fullest_counts_that_can_be_used() {
+    fn uses_fullest_usable_directory() {
         let results = [(100, 40), (-1, -1), (300, 20)].map(|(total, usable)| dirs(total, usable));
         let results = results.into_iter().flat_map(|answer| answer.results).collect();
         let answer = DescribeLogDirsResponse { results, ..Default::default() };
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn traffic_reads() {
+    fn parses_traffic() {
         let partitions = vec![PartitionTrafficPartition {
             partition_index: 3,
             bytes_in_per_second: 7,

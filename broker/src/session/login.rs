@@ -4,22 +4,22 @@ use protocol::ApiKey;
 use security::sasl::scram::{Credential, Hash};
 use security::sasl::{Accounts, Mechanism, Proved, Refusal, ServerExchange, Step};
 
-/// A client logs in again (KIP-368) at most this often.
+/// Minimum interval between re-authentications (KIP-368).
 const MIN_RENEWAL_INTERVAL_MS: u64 = 1000;
-/// And takes at most so long for it: an exchange keeps the credential that it began with.
+/// Re-authentication timeout, since an exchange keeps the credential it started with.
 const MAX_RENEWAL_MS: u64 = 30_000;
 
 #[derive(Debug, Default)]
 pub(crate) struct Login {
     phase: Phase,
-    /// That of the first handshake.
+    /// The mechanism of the first handshake.
     mechanism: Option<Mechanism>,
-    /// Who has logged in last.
+    /// The last authenticated identity.
     proved: Option<Proved>,
     /// When that session ends, and when the client last began to renew it, by the monotonic clock.
     ends_ms: Option<u64>,
     renewed_ms: Option<u64>,
-    /// Set while the login rests on metadata that may be old.
+    /// Set while the login is based on possibly stale metadata.
     pub(crate) unconfirmed: Option<Box<Unconfirmed>>,
 }
 
@@ -33,7 +33,7 @@ enum Phase {
     Failed,
 }
 
-/// How the messages of a mechanism travel.
+/// The framing of SASL messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Framing {
     /// Each is a frame: after SaslHandshake version 0.
@@ -42,7 +42,7 @@ pub(crate) enum Framing {
     Requests,
 }
 
-/// What is to be done with a frame.
+/// The action to take for a frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Route {
     Dispatch,
@@ -67,12 +67,12 @@ pub(crate) struct Times {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Answer {
     pub(crate) bytes: Vec<u8>,
-    /// 0 for a session without an end.
+    /// 0 if the session does not expire.
     pub(crate) lifetime_ms: u64,
 }
 
 impl Login {
-    /// Who has logged in last. The session may have ended.
+    /// Returns the last authenticated identity. Its session may have expired.
     pub(crate) fn proved(&self) -> Option<&Proved> {
         self.proved.as_ref()
     }
@@ -89,7 +89,7 @@ impl Login {
         if let Phase::Exchange(exchange, _) = &self.phase { Some(exchange) } else { None }
     }
 
-    /// `api` and `version` are what the frame begins with; they mean nothing in a raw message.
+    /// Routes a frame. `api` and `version` are meaningless for a raw SASL message.
     pub(crate) fn route(&mut self, api: Option<ApiKey>, version: i16, monotonic_ms: u64) -> Route {
         let may_renew = self.ends_ms.is_some()
             && self.renewed_ms.is_none_or(|at| monotonic_ms >= at + MIN_RENEWAL_INTERVAL_MS);
@@ -127,7 +127,8 @@ impl Login {
         }
     }
 
-    /// Begins an exchange by a mechanism that is enabled. If it is another than before, the next frame ends the connection.
+    /// Starts an exchange with an enabled mechanism. If the mechanism changed, the next frame
+    /// closes the connection.
     pub(crate) fn begin(
         &mut self,
         mechanism: Mechanism,
@@ -147,7 +148,7 @@ impl Login {
         self.phase = Phase::Failed;
     }
 
-    /// Takes a message of the mechanism.
+    /// Handles a SASL message.
     pub(crate) fn step(
         &mut self,
         message: &[u8],
@@ -187,7 +188,7 @@ impl Login {
     }
 }
 
-/// The passwords that a SCRAM name was given by metadata that may be old.
+/// SCRAM credentials that were looked up in possibly stale metadata.
 #[derive(Debug)]
 pub(crate) struct Unconfirmed {
     pub(crate) hash: Hash,

@@ -1,5 +1,5 @@
-//! A snapshot of a log directory has the id of its original, and older records. It must not take the original's place, also not while that
-//! is not mounted. Only a person knows which is which, so the broker does not start.
+//! A snapshot of a log directory has the original's id but older records, and must not replace it
+//! even if it is unmounted. Only an administrator can tell them apart, so startup fails.
 
 use std::path::Path;
 
@@ -12,13 +12,14 @@ pub(super) struct Listed<'a> {
     pub(super) path: &'a Path,
     /// The directory that was open there last.
     pub(super) known: Option<Uuid>,
-    /// Those that were there before it, and that replicas wait for.
+    /// Earlier directories at this path that replicas still refer to.
     pub(super) replaced: Vec<Uuid>,
     /// The one that is there now, if it could be opened.
     pub(super) found: Option<Uuid>,
 }
 
-/// A directory may turn up at another path only when its old one is not listed any more, or has swapped with it.
+/// Allows a directory at a new path only if its old path is no longer listed or the two were
+/// swapped.
 pub(super) fn refuse_copies(listed: &[Listed<'_>]) -> Result<(), StartError> {
     let was_in_use = |id: Uuid| listed.iter().any(|any| any.known == Some(id));
     for moved in listed.iter().filter(|at| at.found.is_some() && at.found != at.known) {
@@ -43,7 +44,7 @@ pub(super) fn refuse_copies(listed: &[Listed<'_>]) -> Result<(), StartError> {
 mod tests {
     use super::*;
 
-    /// Of each path the id that it had and the one that it has; 0 for none.
+    /// Takes each path's previous and current id, with 0 for none.
     fn starts(ids: &[(u8, u8)]) -> bool {
         let id = |id: u8| (id > 0).then_some(Uuid([id; 16]));
         let listed = ["/b", "/c"].iter().zip(ids).map(|(path, (known, found))| Listed {
@@ -56,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_is_refused_whatever_has_become_of_its_original() {
+    fn rejects_snapshot_regardless_of_original() {
         let (is_there, is_away, is_empty, has_moved) = ((1, 1), (1, 0), (1, 9), (0, 1));
         for original in [is_there, is_away, is_empty, has_moved] {
             for snapshot in [(0, 1), (2, 1)] {

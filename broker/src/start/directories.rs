@@ -1,4 +1,5 @@
-//! The further log directories (`log.dirs`). The first one is the data folder, which has the metadata.
+//! Additional log directories (`log.dirs`). The first is the data directory, which holds the
+//! metadata.
 
 use std::path::{Path, PathBuf, absolute};
 use std::sync::Arc;
@@ -14,20 +15,21 @@ use crate::config::{Configs, list_items};
 use crate::entropy::SystemEntropy;
 use crate::partition::{ClosedDirectory, Directories, Directory, LogDirGate, Notes, Probe};
 
-/// Room that a full directory must have again before it takes writes.
+/// Free space required before a full directory accepts writes again.
 const ROOM_BYTES: u64 = 8 << 20;
-/// The file by which that is found out.
+/// The probe file used to test for free space.
 const ROOM_FILE: &str = "room.trial";
 
-/// The log directories that are configured beside the data folder. A list that does not name the data folder comes from a file that was
-/// made for another broker, and is not used.
+/// Returns the additional log directories. A list without the data directory was meant for another
+/// broker and is ignored.
 pub(super) fn further(configs: &Configs, data_dir: &Path) -> Vec<PathBuf> {
     let Some(key) = ["log.dirs", "log.dir"].into_iter().find(|key| configs.is_static(key)) else {
         return Vec::new();
     };
     let mut all: Vec<PathBuf> = Vec::new();
     for item in list_items(&configs.static_text(key)) {
-        // As it is written: what a link leads to may be away at another start, and the notes go by the path.
+        // Do not resolve symlinks: the target may be missing at another start, and placements use
+        // the path.
         let path = absolute(item).unwrap_or_else(|_| PathBuf::from(item));
         let path: PathBuf = path.components().collect();
         if !all.iter().any(|known| is_same(known, &path)) {
@@ -50,10 +52,10 @@ fn is_same(a: &Path, b: &Path) -> bool {
     matches!((real(a), real(b)), (Ok(a), Ok(b)) if a == b)
 }
 
-/// Opens the further directories. One that cannot be opened keeps its replicas offline, and nobody else.
+/// Opens the additional directories. A failure takes only that directory's replicas offline.
 pub(super) struct Opener<'a> {
     pub(super) disk: &'a Arc<dyn Disk>,
-    /// The disk of the first directory, with room that is kept for the metadata.
+    /// The first directory's disk, with space reserved for metadata.
     pub(super) metadata_disk: &'a Arc<dyn Disk>,
     pub(super) identity: &'a Identity,
     pub(super) stop: &'a CancellationToken,
@@ -109,11 +111,12 @@ impl Opener<'_> {
         first_gate: &LogDirGate,
     ) -> Result<Directory, Unopened> {
         if is_known && !self.disk.exists(path).unwrap_or(false) {
-            // Made anew it would be filled with replicas that are on a disk which is not mounted.
+            // Recreating it would refill replicas whose disk may merely be unmounted.
             let why = "it does not exist; if its disk is lost, create an empty directory";
             return Err(Unopened::Offline(why.to_owned()));
         }
-        // Earlier releases did not follow the list: it may name somebody else's folder, which is left alone.
+        // Earlier releases ignored the list, so it may name an unrelated directory, which is left
+        // untouched.
         let refused = |error: StartError| match is_known {
             true => Unopened::Refused(error),
             false => Unopened::Offline(error.to_string()),
@@ -144,12 +147,12 @@ impl Opener<'_> {
     }
 }
 
-/// Whether there is something in a directory that never was a log directory: folders in it may have names as partitions have.
+/// Returns whether a new log directory has foreign content, which could be mistaken for partitions.
 fn holds_other_files(disk: &dyn Disk, dir: &Path) -> Result<bool, DiskError> {
     if !disk.exists(dir)? || disk.exists(&dir.join("meta.properties"))? {
         return Ok(false);
     }
-    // What an interrupted first start leaves, and a new file system.
+    // Allow leftovers from an interrupted first start or a new file system.
     let is_expected = |name: &String| {
         let begins = [".", "lost+found", "meta.properties", "folder-mark"];
         begins.iter().any(|begin| name.starts_with(begin))
@@ -157,21 +160,21 @@ fn holds_other_files(disk: &dyn Disk, dir: &Path) -> Result<bool, DiskError> {
     Ok(!disk.list(dir)?.iter().all(is_expected))
 }
 
-/// Why a directory was not opened.
 enum Unopened {
-    /// It can be done without.
+    /// The broker can start without it.
     Offline(String),
-    /// It is somebody else's: the configuration is wrong.
+    /// It has another owner, so the configuration is wrong.
     Refused(StartError),
 }
 
-/// Finds out whether a full directory has room again.
+/// Returns a probe for free space in a full directory.
 pub(super) fn probe(disk: &Arc<dyn Disk>, dir: &Path) -> Probe {
     let (disk, file) = (Arc::clone(disk), dir.join(ROOM_FILE));
     Arc::new(move || probe_room(&*disk, &file, ROOM_BYTES))
 }
 
-/// The broker epoch under which all directories were closed well; -1 when one of them was not, or nobody knows.
+/// Returns the broker epoch of all directories' clean shutdown, or -1 if any was unclean or
+/// unknown.
 pub(super) fn clean_epoch(directories: &Directories) -> i64 {
     let Some(epoch) = directories.first().log_dir.clean_shutdown_epoch() else { return -1 };
     let is_whole = |log_dir: &LogDir| {
@@ -190,7 +193,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_folder_with_other_files_is_no_new_log_directory() {
+    fn rejects_new_log_directory_with_foreign_files() {
         let root = tempfile::tempdir().unwrap();
         let holds = |dir: &Path| holds_other_files(&storage::disk::OsDisk, dir).unwrap();
         assert!(!holds(&root.path().join("missing")));
@@ -205,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_counts_that_names_the_data_folder() {
+    fn uses_list_only_if_it_includes_data_directory() {
         let root = tempfile::tempdir().unwrap();
         let [data, link, other] = ["data", "link", "other"].map(|name| root.path().join(name));
         std::fs::create_dir(&data).unwrap();
@@ -218,7 +221,7 @@ mod tests {
         for key in ["log.dirs", "log.dir"] {
             assert_eq!(read(key, &[&other, &data, &other]), from_ref(&other));
             assert_eq!(read(key, &[&link, &other.join("")]), from_ref(&other));
-            // As released versions did with it.
+            // Ignored, as in released versions.
             assert_eq!(read(key, &[&other]), <[PathBuf; 0]>::default());
             assert_eq!(read(key, &[&data]), <[PathBuf; 0]>::default());
         }

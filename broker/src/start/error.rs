@@ -1,4 +1,4 @@
-//! Why a broker does not start.
+//! Broker startup errors.
 
 use std::path::PathBuf;
 
@@ -12,51 +12,48 @@ use crate::partition::NotesError;
 use crate::roles::RolesError;
 use crate::voters::VotersError;
 
-/// Why a broker could not be started.
+/// An error starting a broker.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// A property is unknown or its value not allowed.
     #[error(transparent)]
     Properties(#[from] PropertiesError),
-    /// A port could not be opened.
     #[error(transparent)]
     Listen(#[from] ListenError),
-    /// The data folder could not be taken.
+    /// The data directory could not be opened or locked.
     #[error(transparent)]
     LogDir(#[from] LogDirError),
-    /// The data folder is another node's or another cluster's.
+    /// The data directory belongs to another node or cluster.
     #[error(transparent)]
     Identity(#[from] IdentityError),
     /// The metadata log could not be read.
     #[error(transparent)]
     Metadata(#[from] OpenError),
-    /// The voters are not given as they must be.
     #[error(transparent)]
     Voters(#[from] VotersError),
-    /// The roles do not go with the voters.
+    /// The roles conflict with the voters.
     #[error(transparent)]
     Roles(#[from] RolesError),
-    /// A cluster of several nodes needs a name that all of them are given.
+    /// A multi-node cluster requires an explicit cluster id.
     #[error(
         "a node that joins a cluster needs the cluster id (--cluster-id), which must be the same \
          on every node; any name works, for example {0}"
     )]
     ClusterId(String),
-    /// The disk refused.
     #[error(transparent)]
     Disk(#[from] DiskError),
     /// The broker failed before it was ready.
     #[error("{0}")]
     Failed(String),
-    /// The system refused a thread or a task.
+    /// A thread or task could not be spawned.
     #[error("failed to start a thread")]
     Thread(#[source] std::io::Error),
 }
 
-/// Why a new cluster is not begun in directories that another one has used.
+/// An attempt to bootstrap in directories used by another cluster.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum FoundingError {
-    /// A new cluster would not know the records that are there.
+    /// The data directory has records without metadata.
     #[error(
         "{} has records of a cluster, but neither its metadata nor a meta.properties that \
          identifies it: to join that cluster, start with --join-only; to create a new one, use \
@@ -64,7 +61,7 @@ pub(super) enum FoundingError {
         .0.display()
     )]
     NotEmpty(PathBuf),
-    /// A new cluster would not know the logs in a further directory.
+    /// An additional directory has logs without metadata.
     #[error(
         "{} has logs of a cluster whose metadata is not in the data directory: restore the \
          directory with the metadata, or use empty directories to create a new cluster",

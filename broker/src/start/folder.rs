@@ -1,4 +1,4 @@
-//! The data folder: taken by one process, with room that is kept for the metadata.
+//! Locks the data directory and reserves space for metadata.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -9,15 +9,15 @@ use tokio_util::sync::CancellationToken;
 
 use crate::partition::LogDirGate;
 
-/// Keeps room for the metadata: some ten thousand changes of a partition.
+/// Reserves metadata space for roughly ten thousand partition changes.
 const RESERVE_FILE: &str = "metadata.reserve";
 const RESERVE_BYTES: u64 = 4 << 20;
-/// How often it is looked, and with which pause, whether another process has released the folder.
+/// Number of attempts to lock the directory, and the delay between them.
 const FOLDER_LOOKS: u32 = 100;
 const FOLDER_LOOK_PAUSE: Duration = Duration::from_millis(100);
 
-/// Opens the folder. One that another process holds is waited for: of a pod that was deleted by force the successor may start
-/// before the process has ended, and each start that fails makes the next one later (CrashLoopBackOff).
+/// Opens the directory, waiting for its lock. A force-deleted pod's process may still be running,
+/// and each failed start would lengthen CrashLoopBackOff.
 pub(super) fn take_folder(
     disk: &Arc<dyn Disk>,
     dir: &Path,
@@ -42,7 +42,7 @@ pub(super) fn take_folder(
     }
 }
 
-/// Room on the disk that records cannot take, for the metadata.
+/// Reserves disk space for metadata.
 pub(super) fn reserve(disk: &Arc<dyn Disk>, dir: &Path, gate: &Arc<LogDirGate>) -> Arc<Reserve> {
     let gate = Arc::clone(gate);
     let path = dir.join(RESERVE_FILE);
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_broker_that_is_stopped_does_not_wait_for_its_folder() {
+    fn stop_cancels_wait_for_directory_lock() {
         let dir = tempfile::tempdir().unwrap();
         let _other = LogDir::open(Arc::new(OsDisk), dir.path()).unwrap();
         let stop = CancellationToken::new();

@@ -1,4 +1,4 @@
-//! A running broker, and the ways in which it ends.
+//! The handle of a running broker and its shutdown modes.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::cluster::features;
 use crate::cluster::metadata::NewestImage;
 use crate::context::Broker;
 
-/// How long a broker that cannot go on waits for others to take over: a change of controller.
+/// How long a failed broker waits to hand over, allowing for a controller failover.
 const GIVE_UP_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a stop waits for connections to end.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -33,7 +33,7 @@ pub struct BrokerHandle {
     pub(crate) failure: watch::Receiver<Option<String>>,
 }
 
-/// Threads that are waited for at the end.
+/// Threads to join on shutdown.
 #[derive(Debug)]
 pub(crate) struct Threads {
     pub(crate) newest: Arc<NewestImage>,
@@ -41,22 +41,22 @@ pub(crate) struct Threads {
 }
 
 impl BrokerHandle {
-    /// Where the broker listens for Kafka clients; of several listeners, the inter-broker listener.
+    /// Returns the client address or, with several listeners, the inter-broker one.
     pub fn addr(&self) -> SocketAddr {
         self.addr
     }
 
-    /// Where the listener of this name listens.
+    /// Returns the bound address of the named listener.
     pub fn listener_addr(&self, name: &str) -> Option<SocketAddr> {
         self.broker.listeners.get(&name.to_ascii_uppercase()).map(|listener| listener.addr)
     }
 
-    /// Where it serves probes and metrics.
+    /// Returns the address for probes and metrics.
     pub fn admin_addr(&self) -> Option<SocketAddr> {
         self.admin_addr
     }
 
-    /// The cluster that it belongs to.
+    /// Returns the cluster id.
     pub fn cluster_id(&self) -> &str {
         &self.broker.cluster.id
     }
@@ -64,7 +64,7 @@ impl BrokerHandle {
     /// Returns when the broker serves clients. They may connect before; their requests wait.
     ///
     /// # Errors
-    /// It cannot go on, see [`BrokerHandle::failed`].
+    /// If the broker has failed, see [`BrokerHandle::failed`].
     pub async fn ready(&self) -> Result<(), StartError> {
         tokio::select! {
             () = self.broker.lifecycle.serving() => Ok(()),
@@ -72,11 +72,12 @@ impl BrokerHandle {
         }
     }
 
-    /// Raises the cluster's features to what this version supports. Transactions and groups of the consumer protocol are off in a cluster
-    /// that an earlier version began, until all its brokers know them. An older version may then not read all that brokers write.
+    /// Upgrades the cluster's features to this version's maximum. In a cluster created by an
+    /// earlier version, transactions and consumer protocol groups are off until all brokers support
+    /// them. Afterwards, older versions may be unable to read new data.
     ///
     /// # Errors
-    /// Why nothing was raised: a node that does not support it, or no active controller.
+    /// If a node does not support a level, or there is no active controller.
     pub async fn raise_features(&self) -> Result<(), String> {
         for (feature, level) in features::raise(&self.broker.cluster).await? {
             tracing::info!(feature, level, "raised");
@@ -84,21 +85,21 @@ impl BrokerHandle {
         Ok(())
     }
 
-    /// Returns when the broker cannot go on (its disk failed), and says why.
+    /// Waits for a fatal disk failure and returns the reason.
     pub async fn failed(&self) -> String {
         let mut failure = self.failure.clone();
         let outcome = failure.wait_for(Option::is_some).await.map(|reason| reason.clone());
         match outcome {
             Ok(Some(reason)) => reason,
-            // The flusher is gone, and with it whatever could still fail.
+            // The flusher has exited, so no failure can follow.
             _ => std::future::pending().await,
         }
     }
 
-    /// For a broker that cannot go on ([`BrokerHandle::failed`]): lets others take what it leads, and returns soon in any case.
+    /// Hands over leadership after [`BrokerHandle::failed`], with a short timeout.
     ///
-    /// A disk that fails may hold its callers for long, and the process with them, whose open port then looks alive; so
-    /// nothing here waits for it, and a heartbeat says so to the others, who would find out late.
+    /// A failing disk can hang the process while its port still looks alive. This method never
+    /// waits for the disk, and notifies the controller by heartbeat.
     pub async fn give_up(self) {
         let broker = &self.broker;
         let id = broker.cluster.node_id;
@@ -109,15 +110,15 @@ impl BrokerHandle {
             tokio::time::timeout(GIVE_UP_TIMEOUT, told).await.ok();
         }
         broker.cluster.quorum.resign();
-        // Ending its threads would wait for the disk. The process ends next, and takes them along.
+        // Joining the threads would wait for the disk. The process is about to exit anyway.
         std::mem::forget(self);
     }
 
-    /// Stops: gives its leaderships away, takes no more requests, closes the logs, notes that all is well, so that the
-    /// next start need not recover.
+    /// Shuts down gracefully: moves leadership, stops serving, closes the logs and marks the
+    /// shutdown clean, so the next start skips recovery.
     ///
     /// # Errors
-    /// The first log that could not be closed; the next start recovers it.
+    /// If a log cannot be closed. The next start recovers it.
     pub async fn shutdown(self) -> Result<(), DiskError> {
         self.leaving.cancel();
         if self.failure.borrow().is_none() {
@@ -127,8 +128,8 @@ impl BrokerHandle {
         self.close().await
     }
 
-    /// Stops as if it had been killed, but for the operating system's view: nothing is given away, nothing is noted. The
-    /// next start recovers.
+    /// Simulates a kill in process: neither moves leadership nor marks the shutdown clean. The next
+    /// start runs recovery.
     pub async fn abort(self) {
         self.shutdown.cancel();
         self.tasks.close();
@@ -142,8 +143,7 @@ impl BrokerHandle {
         ended.await.ok();
     }
 
-    /// Stops without giving anything away, for when the whole cluster stops: takes no more requests, closes the logs, notes
-    /// that all is well.
+    /// Shuts down cleanly without moving leadership, for stopping the whole cluster.
     ///
     /// # Errors
     /// As [`BrokerHandle::shutdown`].
@@ -158,7 +158,7 @@ impl BrokerHandle {
         let closed = tokio::task::spawn_blocking(move || {
             end_threads(&broker, threads);
             let closed = broker.partitions.close(broker.cluster.broker_epoch.load());
-            // A connection that would not end may hold the broker for longer than its folder.
+            // A lingering connection may keep the broker alive, so release its directories now.
             broker.partitions.release_folders();
             closed
         })

@@ -1,9 +1,9 @@
-//! Starting: puts the parts together.
+//! Broker startup.
 //!
-//! Order at the start: configs are checked and ports opened (both can fail at once, and cheaply), then the folder is
-//! locked, the metadata replayed, and the node takes part in the quorum. Once it has registered with the active controller
-//! its logs are opened, and once that has unfenced it, clients are served; until then their requests wait. `/livez` answers
-//! from the first moment, `/readyz` says what is still to be done.
+//! Startup first validates configs and binds ports, which fail fast. It then locks the directory,
+//! replays the metadata and joins the quorum. Logs are opened after registration, and client
+//! requests wait until the broker is unfenced. `/livez` responds throughout, and `/readyz` reports
+//! the remaining steps.
 
 mod copies;
 mod directories;
@@ -43,15 +43,15 @@ pub use error::StartError;
 pub use handle::BrokerHandle;
 
 impl Broker {
-    /// Starts a broker: when this returns, it answers.
+    /// Starts a broker and returns once it accepts requests.
     ///
     /// # Errors
-    /// [`StartError`]; each says what to do.
+    /// See [`StartError`].
     pub async fn start(config: BrokerConfig) -> Result<BrokerHandle, StartError> {
         Self::start_unless(CancellationToken::new(), config).await
     }
 
-    /// As [`Self::start`], but does not wait for a folder that another process holds once `stop` is cancelled.
+    /// Like [`Self::start`], but cancelling `stop` ends the wait for a locked directory.
     ///
     /// # Errors
     /// As [`Self::start`].
@@ -168,7 +168,7 @@ impl Broker {
         let handle =
             BrokerHandle { broker, addr, admin_addr, leaving, shutdown, tasks, threads, failure };
         if beginning == Beginning::FoundsAlone {
-            // Nobody else has to come first.
+            // Readiness does not depend on any other node.
             handle.ready().await?;
         }
         Ok(handle)
@@ -189,7 +189,7 @@ fn replication(broker: &Arc<Broker>) -> Replication {
     }
 }
 
-/// What begins with the first moment at which this broker serves.
+/// Starts the tasks that run once the broker is serving.
 async fn serve_when_ready(
     broker: Arc<Broker>,
     readiness: Arc<Readiness>,
@@ -208,7 +208,7 @@ async fn serve_when_ready(
     );
     shutdown.run_until_cancelled(caught_up).await;
     if !broker.cluster.roles.broker {
-        // It has no logs and no groups; it is there when it knows who leads the quorum.
+        // A dedicated controller has no logs or groups, and is ready once it knows the leader.
         shutdown.run_until_cancelled(broker.cluster.quorum.wait_for_leader()).await;
         return readiness.recovered(&broker);
     }

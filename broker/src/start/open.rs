@@ -1,4 +1,4 @@
-//! The blocking half of the start: opens the data folder and what is in it.
+//! The blocking part of startup: opens the data directory and its contents.
 
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
@@ -49,7 +49,7 @@ use crate::safety::Safety;
 use crate::transactions::{OtherNodes, TransactionCoordinator};
 use crate::voters::StaticVoters;
 
-/// What the blocking half of the start needs.
+/// Inputs to the blocking part of startup.
 pub(super) struct Parts {
     pub(super) config: BrokerConfig,
     pub(super) configs: Arc<Configs>,
@@ -57,9 +57,8 @@ pub(super) struct Parts {
     pub(super) logins: Logins,
     pub(super) beginning: Beginning,
     pub(super) voters: StaticVoters,
-    /// The log directories beside the data folder.
+    /// The additional log directories.
     pub(super) further: Vec<PathBuf>,
-    /// Brokers by which the cluster can be found.
     pub(super) servers: Vec<(String, u16)>,
     pub(super) listeners: Arc<Listeners>,
     pub(super) metrics: Arc<Metrics>,
@@ -68,13 +67,13 @@ pub(super) struct Parts {
     pub(super) descriptors: u64,
     /// For tasks that outlive the start.
     pub(super) background: (TaskTracker, CancellationToken),
-    /// Ends the wait for the folder.
+    /// Cancels the wait for the directory lock.
     pub(super) stop: CancellationToken,
     pub(super) runtime: tokio::runtime::Handle,
 }
 
 impl Parts {
-    /// Takes the folder, replays the metadata, takes part in the quorum.
+    /// Locks the directory, replays the metadata and joins the quorum.
     pub(super) fn open(self) -> Result<(Arc<Broker>, Threads), StartError> {
         let disk: Arc<dyn Disk> =
             Arc::new(BoundedDisk::new(Arc::new(OsDisk), descriptors::log_files(self.descriptors)));
@@ -228,7 +227,7 @@ impl Parts {
             return Err(FoundingError::NotEmpty(config.data_dir.clone()).into());
         }
         for dir in self.further.iter().filter(|_| fresh && alone) {
-            // One that cannot be read is offline, which is said later.
+            // An unreadable directory is reported as offline later.
             if Identity::exists(disk, dir).unwrap_or(false) {
                 return Err(FoundingError::WithoutMetadata(dir.clone()).into());
             }
@@ -256,7 +255,7 @@ impl Parts {
         opener.open(first, &gate, &self.further)
     }
 
-    /// Looks for room in each directory while there is none.
+    /// Starts a free space probe for each directory.
     fn watch(
         &self,
         directories: &Directories,
@@ -311,7 +310,7 @@ impl Parts {
             return Err(RolesError::NobodyToJoin.into());
         }
         let by_controller_listener = self.listeners.controller_name().is_some();
-        // They are those of the inter-broker listeners.
+        // These are inter-broker listener addresses.
         for (id, (host, port)) in known.into_iter().filter(|_| !by_controller_listener) {
             peers.suggest(id, &host, port);
         }

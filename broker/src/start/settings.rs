@@ -1,4 +1,4 @@
-//! What the parts of a broker need of its configuration.
+//! Component settings derived from the broker configuration.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -15,7 +15,8 @@ use crate::metrics::connection::ConnectionMetrics;
 use crate::peers::{LinkSecurity, PeerSettings};
 use crate::roles::Roles;
 
-/// Longest wait for a connection to another node, where `socket.connection.setup.timeout.ms` is not set.
+/// Longest wait for a connection to another node, where `socket.connection.setup.timeout.ms` is not
+/// set.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) fn peer_settings(
@@ -39,7 +40,7 @@ pub(super) fn peer_settings(
     }
 }
 
-/// A node must be able to connect to the others. One that is alone is only warned: it connects to nobody yet.
+/// Checks the settings for connecting to peers. A single node only gets a warning.
 pub(super) fn check_links(
     listeners: &Listeners,
     roles: Roles,
@@ -84,7 +85,7 @@ pub(super) fn controller_settings(configs: &Configs) -> ControllerSettings {
     }
 }
 
-/// Puts what the command line says into the configs, where DescribeConfigs finds it.
+/// Exposes command-line arguments to DescribeConfigs.
 pub(super) fn show_arguments(
     configs: &mut Configs,
     config: &BrokerConfig,
@@ -102,7 +103,7 @@ pub(super) fn show_arguments(
 
 pub(super) fn limits(configs: &Configs, metrics: &ConnectionMetrics) -> Limits {
     let bytes = |key: &str| usize::try_from(configs.static_long(key)).ok();
-    // Not above 0: no limit.
+    // Zero or negative means unlimited.
     let budget = bytes("queued.max.request.bytes").filter(|bytes| *bytes > 0);
     let max_idle_ms = configs.static_long("connections.max.idle.ms");
     Limits {
@@ -110,7 +111,7 @@ pub(super) fn limits(configs: &Configs, metrics: &ConnectionMetrics) -> Limits {
         max_login_frame_bytes: bytes("sasl.server.max.receive.size").unwrap_or(usize::MAX),
         budget: Arc::new(Budget::new(budget.unwrap_or(usize::MAX), metrics)),
         is_among_nodes: false,
-        // A negative value: never.
+        // A negative value disables the timeout.
         max_idle: u64::try_from(max_idle_ms).map_or(Duration::MAX, Duration::from_millis),
     }
 }

@@ -1,16 +1,15 @@
-//! Replication throttles (KIP-73): how many bytes a second replicas that are *not in sync* may take, so that whoever moves
-//! partitions does not take the disks and the network away from clients and from replicas that are in sync.
+//! Replication throttles (KIP-73) for *out-of-sync* replicas, so that reassignments do not starve
+//! clients and in-sync replicas of disk and network bandwidth.
 //!
-//! What is limited, and how much may go, is decided by [`replica::throttle`].
+//! The throttling logic is in [`replica::throttle`].
 //!
-//! Two limits, each for what this broker sends and for what it takes: Kafka's, for the replicas that
-//! `leader.replication.throttled.replicas` and `follower.replication.throttled.replicas` list, and our own
-//! `reassignment.replication.throttled.rate`, for replicas that a reassignment is adding, whoever asked for it. A replica
-//! under both keeps to both.
+//! There are two limits in each direction. Kafka's applies to the replicas in
+//! `leader.replication.throttled.replicas` and `follower.replication.throttled.replicas`. The
+//! custom `reassignment.replication.throttled.rate` applies to replicas added by any reassignment.
+//! Both can apply to one replica.
 //!
-//! Departure from Kafka: only the bytes of replicas that are limited count against a rate. (Kafka counts a listed
-//! replica's bytes when it is in sync too, so that a topic that is written to faster than the rate starves those that
-//! catch up.)
+//! Only throttled bytes count against a rate. Kafka also counts listed in-sync replicas, so a busy
+//! topic can starve those that are catching up.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -31,7 +30,7 @@ const REASSIGNMENT_RATE: &str = "reassignment.replication.throttled.rate";
 /// One limit, shared by all partitions.
 #[derive(Debug)]
 struct Throttle {
-    /// Looked at without the lock: without a limit nothing is locked.
+    /// Read without locking, so the unlimited case is lock-free.
     bytes_per_second: AtomicU64,
     rate: Mutex<ByteRate>,
 }
@@ -58,9 +57,9 @@ impl Throttle {
 pub(crate) struct Direction {
     listed: Throttle,
     adding: Throttle,
-    /// Bytes that went under a limit.
+    /// Throttled bytes transferred.
     bytes: Counter<u64, AtomicU64>,
-    /// Bytes that went to replicas which a reassignment adds, limited or not.
+    /// Bytes transferred for reassignments, throttled or not.
     reassigned: Counter<u64, AtomicU64>,
 }
 
@@ -80,7 +79,7 @@ impl Direction {
         listed.into_iter().chain(adding).filter(|throttle| throttle.is_limited())
     }
 
-    /// What may go now; the strictest limit counts.
+    /// Returns the allowance under the strictest applicable limit.
     pub(crate) fn allowance(&self, limits: Limits, now_ms: u64) -> Allowance {
         let mut least = Allowance::Bytes(u64::MAX);
         for throttle in self.in_force(limits) {
@@ -89,7 +88,6 @@ impl Direction {
         least
     }
 
-    /// So many bytes have gone.
     pub(crate) fn took(&self, limits: Limits, bytes: u64, now_ms: u64) {
         let mut limited = false;
         for throttle in self.in_force(limits) {
@@ -108,14 +106,14 @@ impl Direction {
 /// All limits of this broker.
 #[derive(Debug)]
 pub(crate) struct Throttles {
-    /// What followers fetch from here.
+    /// Traffic to followers.
     pub(crate) sending: Direction,
-    /// What is fetched from leaders.
+    /// Traffic from leaders.
     pub(crate) taking: Direction,
 }
 
 impl Throttles {
-    /// Bytes under a limit, and those that a reassignment copies, are counted in `metrics`.
+    /// Creates throttles that count throttled and reassignment bytes in `metrics`.
     pub(crate) fn new(metrics: &Metrics) -> Self {
         let (sent, taken) = (&metrics.reassignment_bytes_out, &metrics.reassignment_bytes_in);
         Self {
@@ -124,7 +122,7 @@ impl Throttles {
         }
     }
 
-    /// Takes the rates as the image has them.
+    /// Applies the rates from the image.
     pub(crate) fn configure(&self, configs: &Configs, image: &MetadataImage, now_ms: u64) {
         let rate = |key: &str| {
             let text = configs.broker(image, key);
@@ -143,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_strictest_limit_counts_and_others_are_left_alone() {
+    fn applies_strictest_relevant_limit() {
         let direction = Direction::new(&Counter::default(), &Counter::default());
         let (listed, adding) =
             (Limits { listed: true, adding: false }, Limits { listed: false, adding: true });

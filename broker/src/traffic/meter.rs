@@ -1,27 +1,28 @@
-/// After this long a byte weighs half as much in an average: long enough that a burst moves no partition, short enough that an
-/// hour's change of load is seen. Kafka's own meters report 1, 5 and 15 minutes; Cruise Control plans by windows of 5 minutes.
+/// Half-life of the average: long enough to ignore bursts, short enough to track hourly load
+/// changes. Kafka's meters use 1, 5 and 15 minutes, and Cruise Control uses 5-minute windows.
 pub(crate) const HALF_LIFE_MS: u64 = 5 * 60 * 1000;
 
-/// An exponentially weighted average of a counter's growth, in units a second.
+/// An exponentially weighted moving average of a counter's rate per second.
 ///
-/// Time since the first sample is what it averages over: it is not biased to zero at the beginning, only less smooth.
+/// It averages over the time since the first sample, so early values are noisier but not biased to
+/// zero.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Meter {
     count: u64,
     at_ms: u64,
-    /// Rates, each by its weight.
+    /// The weighted sum of rates.
     sum: f64,
     /// The weights' sum: 0 before the second sample, towards 1 after many half-lives.
     weight: f64,
 }
 
 impl Meter {
-    /// Begins with a counter that is at `count` now.
+    /// Creates a meter for a counter whose current value is `count`.
     pub(super) fn start(count: u64, now_ms: u64) -> Self {
         Self { count, at_ms: now_ms, sum: 0.0, weight: 0.0 }
     }
 
-    /// The counter is at `count` now. Samples of the same millisecond are left to the next one; so is a clock that went back.
+    /// Records the counter's value. Deferred to the next sample if the clock has not advanced.
     pub(super) fn sample(&mut self, count: u64, now_ms: u64) {
         let Some(elapsed_ms) = now_ms.checked_sub(self.at_ms).filter(|elapsed| *elapsed > 0) else {
             return;
@@ -34,9 +35,9 @@ impl Meter {
         (self.count, self.at_ms) = (count, now_ms);
     }
 
-    /// Units a second, rounded; 0 before the second sample.
+    /// Returns the rounded rate per second, or 0 before the second sample.
     pub(super) fn per_second(&self) -> u64 {
-        // `as` keeps to the range of the type.
+        // The cast saturates.
         if self.weight > 0.0 { (self.sum / self.weight).round() as u64 } else { 0 }
     }
 }
@@ -56,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_right_from_the_second_sample_on() {
+    fn is_accurate_from_second_sample() {
         let mut meter = Meter::start(7_000, 1_000);
         assert_eq!(meter.per_second(), 0);
         run(&mut meter, 500, 5_000, 1);
@@ -66,12 +67,12 @@ mod tests {
     }
 
     #[test]
-    fn what_was_is_half_forgotten_after_the_half_life() {
+    fn past_traffic_weighs_half_after_the_half_life() {
         let mut meter = Meter::start(0, 0);
         run(&mut meter, 1_000, 5_000, 5_000);
         run(&mut meter, 0, 5_000, HALF_LIFE_MS / 5_000);
         assert_eq!(meter.per_second(), 500);
-        // However it is sampled.
+        // The result is independent of the sampling interval.
         let mut meter = Meter::start(0, 0);
         run(&mut meter, 1_000, 5_000, 5_000);
         run(&mut meter, 0, HALF_LIFE_MS, 1);
@@ -79,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_stands_and_a_counter_that_falls_do_no_harm() {
+    fn tolerates_stalled_clock_and_decreasing_counter() {
         let mut meter = Meter::start(100, 10_000);
         meter.sample(5_100, 10_000);
         meter.sample(5_100, 9_000);
@@ -92,7 +93,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_stays_between_the_lowest_and_the_highest_rate(
+        fn stays_between_lowest_and_highest_rate(
             samples in proptest::collection::vec((1_u64..60_000, 0_u64..1_000_000_000), 1..50)
         ) {
             let mut meter = Meter::start(0, 0);

@@ -1,13 +1,12 @@
-//! How much is written to and read from each partition that this broker leads: what a balancer plans by.
+//! Traffic rates of the partitions that this broker leads, used by the balancer.
 //!
-//! The hot paths only add to two counters of the partition, without a lock or an allocation; [`PartitionTraffic::sample`] makes
-//! averages of them every [`SAMPLE_INTERVAL`]. Time is a parameter.
+//! Hot paths only increment two counters, without locking or allocating.
+//! [`PartitionTraffic::sample`] averages them every [`SAMPLE_INTERVAL`]. Time is a parameter.
 //!
-//! Bytes *in* are those of the batches that the leader appends: each follower takes as many. Bytes *out* are what consumers
-//! fetch from this replica; what followers fetch follows from the bytes in and is not counted.
+//! Bytes *in* are the leader's appends, which each follower also receives. Bytes *out* are consumer
+//! fetches from this replica. Follower fetches can be derived and are not counted.
 //!
-//! What is measured is this leadership: it begins anew with each, so that an average is of what the leader sees and not of
-//! the time before.
+//! Measurement restarts with each leadership, so averages exclude time spent as a follower.
 
 mod meter;
 
@@ -21,15 +20,14 @@ use quorum::balance::Rate;
 
 /// How often averages are brought up to date.
 pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
-/// Nothing is said of a leadership that has been measured for a shorter time.
+/// Minimum time as leader before rates are reported.
 pub(crate) const MIN_MEASURED_MS: u64 = 30_000;
 
-/// One partition's traffic.
 #[derive(Debug, Default)]
 pub(crate) struct PartitionTraffic {
     bytes_in: AtomicU64,
     bytes_out: AtomicU64,
-    /// Of this leadership. Nobody on a hot path takes the lock.
+    /// The current leadership's meters. Never locked on a hot path.
     meters: Mutex<Option<Meters>>,
 }
 
@@ -42,18 +40,18 @@ struct Meters {
 }
 
 impl PartitionTraffic {
-    /// So many bytes of records were appended by the leader.
+    /// Counts bytes appended as leader.
     pub(crate) fn appended(&self, bytes: usize) {
         self.bytes_in.fetch_add(bytes as u64, Ordering::Relaxed);
     }
 
-    /// So many bytes of records were sent to a consumer.
+    /// Counts bytes sent to a consumer.
     pub(crate) fn fetched(&self, bytes: usize) {
         self.bytes_out.fetch_add(bytes as u64, Ordering::Relaxed);
     }
 
-    /// Brings the averages up to date; `leads`: whether this replica is the leader. Milliseconds of a clock that never goes
-    /// back.
+    /// Updates the averages at monotonic time `now_ms`. `leads` is whether this replica is the
+    /// leader.
     pub(crate) fn sample(&self, leads: bool, now_ms: u64) {
         let meters = &mut *self.meters.lock();
         if !leads {
@@ -79,7 +77,7 @@ impl PartitionTraffic {
         }
     }
 
-    /// The averages; nothing before a leadership of [`MIN_MEASURED_MS`].
+    /// Returns the averages, or `None` until the replica has led for [`MIN_MEASURED_MS`].
     pub(crate) fn rates(&self) -> Option<Rate> {
         let meters = self.meters.lock();
         let meters = meters.as_ref().filter(|meters| meters.measured_ms >= MIN_MEASURED_MS)?;
@@ -95,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_leadership_is_told_of_when_it_has_been_measured_for_long_enough() {
+    fn reports_rates_after_minimum_time() {
         let traffic = PartitionTraffic::default();
         traffic.sample(true, 0);
         for at in 1..=6 {
@@ -108,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn another_leadership_is_measured_anew() {
+    fn new_leadership_resets_measurement() {
         let traffic = PartitionTraffic::default();
         let lead = |from: u64, bytes: usize| {
             for at in from..=from + 6 {

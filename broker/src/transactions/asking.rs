@@ -1,4 +1,4 @@
-//! Asks whether partitions take part in a transaction until the answer counts.
+//! The retry loop of transaction verification.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -7,19 +7,18 @@ use protocol::ErrorCode;
 use tokio::time::Instant;
 use transactions::TopicPartition;
 
-/// Codes of partitions.
 pub(crate) type Codes = HashMap<TopicPartition, ErrorCode>;
 
-/// How long it is asked again while the transaction before is ending.
+/// Retry timing while the previous transaction is completing.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Patience {
     pub(super) pause: Duration,
     pub(super) longest: Duration,
 }
 
-/// Begins a verification, asks the coordinator for its partitions, and gives both. An answer counts only when the verification is still
-/// valid then: the marker of the transaction before makes it void. The coordinator agrees only when all partitions have that marker, so
-/// the next answer counts, and is waited for.
+/// Starts a verification, queries the coordinator and returns both results. Retries if the previous
+/// transaction's marker has invalidated the verification. The coordinator confirms only once all
+/// partitions have that marker, so the next response is valid.
 pub(super) async fn ask_until_valid<V: PartialEq, A>(
     patience: Patience,
     begin: impl Fn() -> (V, Vec<TopicPartition>),
@@ -39,7 +38,7 @@ where
             Err(code) => return (begun, partitions.into_iter().map(|of| (of, code)).collect()),
         };
         if codes.values().any(|code| *code == ErrorCode::CONCURRENT_TRANSACTIONS) {
-            // The producer would have to come again for what is over in a moment.
+            // Retry here to spare the producer a round trip for a short-lived condition.
             if Instant::now() + patience.pause >= until {
                 return (begun, codes);
             }
@@ -68,7 +67,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_marker_that_comes_before_the_answer_makes_it_void() {
+    async fn marker_before_response_invalidates_verification() {
         let valid = Cell::new(1);
         let begin = || (valid.get(), vec![partition()]);
         let ask = |partitions| {
@@ -80,7 +79,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_transaction_before_is_waited_for() {
+    async fn waits_for_previous_transaction() {
         let patience = Patience { longest: Duration::from_secs(3_600), ..AT_ONCE };
         for (patience, want) in
             [(AT_ONCE, ErrorCode::CONCURRENT_TRANSACTIONS), (patience, ErrorCode::NONE)]

@@ -1,10 +1,10 @@
-//! Which partitions of `__transaction_state` this broker leads, and what their coordinators decide.
+//! Runs a coordinator for each `__transaction_state` partition that this broker leads.
 //!
-//! Reads the transactional ids of a partition that this broker leads since now.
+//! Loads transaction state when this broker becomes a partition's leader.
 //!
-//! Writes what coordinators decide, and waits until it is committed.
+//! Appends transaction state records and waits for their commit.
 //!
-//! What producers and administrators ask of the coordinator.
+//! Producer and admin requests to the transaction coordinator.
 
 use std::collections::VecDeque;
 use std::future::Future;
@@ -40,7 +40,7 @@ use crate::internal_topics::log::{Committed, CoordinatorLog};
 use crate::internal_topics::slots::{self, SlotState, Slots};
 use crate::metrics::Metrics;
 
-/// How a request is answered.
+/// A request's response channel.
 pub(super) type Asker = oneshot::Sender<Answer>;
 pub(super) type Coordinator = transactions::Coordinator<Asker>;
 pub(super) type Output = transactions::Output<Asker>;
@@ -50,7 +50,7 @@ pub(super) type Slot = slots::Slot<Served>;
 #[derive(Debug)]
 pub(super) struct Served {
     pub(super) coordinator: Coordinator,
-    /// When it wants to be woken, by the monotonic clock.
+    /// The next wakeup, in monotonic time.
     wake_at: watch::Sender<u64>,
 }
 
@@ -65,7 +65,7 @@ pub(super) struct Inner {
     pub(super) settings: Settings,
     /// `transaction.state.log.load.buffer.size`
     pub(super) load_bytes: usize,
-    /// `request.timeout.ms`: so long whoever asked for a write waits for it.
+    /// `request.timeout.ms`: how long a request waits for its write.
     pub(super) write_timeout: Duration,
     pub(super) log: Arc<dyn CoordinatorLog>,
     pub(super) clock: Arc<dyn Clock>,
@@ -82,7 +82,7 @@ pub(super) struct Inner {
 }
 
 impl TransactionCoordinator {
-    /// A coordinator over the partitions that the image gives to this broker, now and later. It does nothing before
+    /// Creates a coordinator for the partitions this broker leads. Idle until
     /// [`TransactionCoordinator::start`].
     pub(crate) fn new(
         node_id: i32,
@@ -132,7 +132,7 @@ impl TransactionCoordinator {
         inner.spawn(Arc::clone(inner).follow_forever());
     }
 
-    /// Does something to its end, also when whoever waits for it gives up; `None`: the broker stops.
+    /// Runs a future to completion even if the caller is cancelled. Returns `None` during shutdown.
     pub(crate) async fn finish<T: Send + 'static>(
         &self,
         task: impl Future<Output = T> + Send + 'static,
@@ -142,12 +142,12 @@ impl TransactionCoordinator {
         result.await.ok()
     }
 
-    /// Whether no partition is being read for the first time.
+    /// Returns whether every partition has finished its first load attempt.
     pub(crate) fn is_loaded(&self) -> bool {
         self.inner.slots.are_loaded()
     }
 
-    /// Asks the coordinator of a transactional id something, and waits for the answer.
+    /// Sends a request to a transactional id's coordinator and waits for the response.
     async fn ask(
         &self,
         transactional_id: &str,
@@ -160,10 +160,10 @@ impl TransactionCoordinator {
         answer.await.map_err(|_| ErrorCode::NOT_COORDINATOR)
     }
 
-    /// Gives a transactional id to a producer.
+    /// Handles InitProducerId for a transactional id.
     ///
     /// # Errors
-    /// Kafka's code for why it does not get it.
+    /// If the request is rejected.
     pub(crate) async fn init_producer_id(
         &self,
         id: &Str,
@@ -178,7 +178,7 @@ impl TransactionCoordinator {
     /// Adds partitions to the transaction of a producer.
     ///
     /// # Errors
-    /// Kafka's code for why none was added.
+    /// If the request is rejected. No partition is added.
     pub(crate) async fn add_partitions(
         &self,
         id: &Str,
@@ -194,7 +194,7 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Whether partitions take part in the transaction of a producer; one code each.
+    /// Verifies that partitions are in the producer's transaction. Returns one code each.
     pub(crate) fn verify_partitions(
         &self,
         id: &Str,
@@ -207,10 +207,10 @@ impl TransactionCoordinator {
         verified.unwrap_or_else(|error| vec![error; partitions.len()])
     }
 
-    /// Commits or aborts the transaction of a producer; gives what it goes on with, if that is another epoch.
+    /// Commits or aborts a transaction. Returns the producer's new id and epoch, if bumped.
     ///
     /// # Errors
-    /// Kafka's code for why it does not end so.
+    /// If the request is rejected.
     pub(crate) async fn end(&self, id: &Str, end: End) -> Result<Option<Producer>, ErrorCode> {
         match self.ask(id, |of, who, now| of.end(id, end, who, now)).await? {
             Answer::Ended(ended) => ended,
@@ -218,7 +218,6 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Describes a transactional id.
     pub(crate) fn describe(&self, id: &Str) -> described::TransactionState {
         let slot = self.inner.slot(id);
         let state = slot.and_then(|slot| slot.with(|served| served.coordinator.describe(id)));
@@ -229,12 +228,12 @@ impl TransactionCoordinator {
         })
     }
 
-    /// The transactional ids that this broker coordinates and that pass these filters.
+    /// Lists the transactional ids coordinated here that match the filters.
     ///
     /// # Errors
-    /// COORDINATOR_LOAD_IN_PROGRESS while some may be missing, here or from the lists of all brokers. `kafka-transactions find-hanging` takes
-    /// the open transactions of a producer that is in no list for ones that nobody ends, and whoever follows it aborts them, although their
-    /// commit may have been acknowledged.
+    /// COORDINATOR_LOAD_IN_PROGRESS if this list or the cluster-wide one may be incomplete.
+    /// `kafka-transactions find-hanging` reports an unlisted producer's transactions as hanging, so
+    /// a user might abort one whose commit was acknowledged.
     pub(crate) fn list(
         &self,
         filters: &ListTransactionsRequest,
@@ -259,7 +258,7 @@ impl TransactionCoordinator {
     }
 }
 
-/// After this time the partition counts as one that cannot be loaded for now.
+/// Time after which a slow load is marked as failing.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 impl Replayed for Replay {
@@ -274,7 +273,7 @@ impl Replayed for Replay {
     }
 }
 
-/// How long after a disk error it is asked again whether the records are committed.
+/// Delay before rechecking the commit after a disk error.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 
 impl Inner {
@@ -302,7 +301,7 @@ impl Inner {
         }
     }
 
-    /// Takes over partitions that this broker leads now, and gives up others.
+    /// Applies the image's leadership changes.
     pub(super) fn follow(self: &Arc<Self>, image: &MetadataImage) {
         let Some(followed) = self.slots.follow(image) else { return };
         for served in followed.ended {
@@ -321,7 +320,7 @@ impl Inner {
         if *level != cluster {
             *level = cluster;
             for slot in self.slots.all() {
-                // One that is being read takes the level when it is ready.
+                // A loading partition picks up the level when it is ready.
                 slot.with(|served| served.coordinator.finalize(cluster)).ok();
             }
         }
@@ -330,18 +329,20 @@ impl Inner {
     /// The slot of a transactional id.
     ///
     /// # Errors
-    /// INVALID_REQUEST without an id; COORDINATOR_NOT_AVAILABLE before there is a topic; NOT_COORDINATOR.
+    /// INVALID_REQUEST without an id; COORDINATOR_NOT_AVAILABLE before there is a topic;
+    /// NOT_COORDINATOR.
     pub(super) fn slot(self: &Arc<Self>, transactional_id: &str) -> Result<Arc<Slot>, ErrorCode> {
         if transactional_id.is_empty() {
             return Err(ErrorCode::INVALID_REQUEST);
         }
         let image = self.image();
-        // The task that follows images may be a moment late, and the client that made the topic is here already.
+        // The client that created the topic may arrive before the background task applies the
+        // image.
         self.follow(&image);
         self.slots.of(&image, transactional_id)
     }
 
-    /// Puts a coordinator to work on what was read of its partition.
+    /// Starts a coordinator from the loaded state.
     pub(super) fn serve(self: &Arc<Self>, slot: &Arc<Slot>, replay: Replay) {
         let (epoch, cluster) = (slot.led.epoch, version(&self.image()));
         let (mut coordinator, outputs) =
@@ -350,7 +351,7 @@ impl Inner {
         if matches!(*state, SlotState::Gone) {
             return;
         }
-        // Another level may have been finalized while the partition did not take it.
+        // The level may have changed during loading.
         coordinator.finalize(version(&self.image()));
         let (wake_at, woken) = watch::channel(u64::MAX);
         self.spawn(Arc::clone(self).wake_forever(Arc::clone(slot), woken));
@@ -359,7 +360,7 @@ impl Inner {
         *state = SlotState::Ready(served);
     }
 
-    /// Does something with the coordinator of a slot, and carries out what it wants.
+    /// Runs a closure on a slot's coordinator and executes its outputs.
     ///
     /// # Errors
     /// As [`slots::Slot::with`].
@@ -374,7 +375,7 @@ impl Inner {
         })
     }
 
-    /// Carries out what a coordinator wants, and what follows from that. Under the slot's lock.
+    /// Executes a coordinator's outputs and any follow-ups, under the slot lock.
     fn carry_out(self: &Arc<Self>, slot: &Arc<Slot>, served: &mut Served, outputs: Vec<Output>) {
         let coordinator = &mut served.coordinator;
         let mut outputs = VecDeque::from(outputs);
@@ -384,7 +385,7 @@ impl Inner {
                     let base_offset = self.append(slot, &write);
                     outputs.extend(coordinator.appended(&write, base_offset, self.now()));
                 }
-                // A client that has gone does not want its answer.
+                // The client may have disconnected.
                 Output::Answer(who, answer) => drop(who.send(answer)),
                 Output::Mark(markers) => {
                     let markers = Arc::new(markers);
@@ -403,11 +404,11 @@ impl Inner {
 
     async fn get_producer_id(self: Arc<Self>, slot: Arc<Slot>, number: u64) {
         let producer_id = self.others.producer_id().await;
-        // Without the leadership nobody waits for it any more.
+        // Ignored if leadership was lost.
         self.act(&slot, |of, now| of.producer_id(number, producer_id, now)).ok();
     }
 
-    /// Wakes a coordinator at the time that it has named last: it names another one when it is woken.
+    /// Wakes the coordinator at its latest deadline. Each wakeup sets the next.
     async fn wake_forever(self: Arc<Self>, slot: Arc<Slot>, mut wake_at: watch::Receiver<u64>) {
         loop {
             let at_ms = *wake_at.borrow_and_update();
@@ -425,7 +426,7 @@ impl Inner {
         }
     }
 
-    /// Loads a partition, however long it takes.
+    /// Loads a partition, retrying indefinitely.
     pub(super) async fn load(self: Arc<Self>, slot: Arc<Slot>) {
         let mut retries = Retries::default();
         loop {
@@ -458,11 +459,11 @@ impl Inner {
         Ok(replay)
     }
 
-    /// Appends records as one batch; gives the offset of the first. The coordinator hears of them once more when they are committed, and
-    /// before if that is not so in time.
+    /// Appends a batch and returns its base offset. The coordinator is notified on commit, and
+    /// earlier on a timeout.
     ///
     /// # Errors
-    /// Nothing was appended.
+    /// If the append fails. Nothing was written.
     pub(super) fn append(
         self: &Arc<Self>,
         slot: &Arc<Slot>,
@@ -482,7 +483,7 @@ impl Inner {
         })?;
         let end_offset = appended.base_offset + write.records.len() as i64;
         let (inner, slot, write) = (Arc::clone(self), Arc::clone(slot), write.id);
-        // In a task of its own: what is in the log must come into memory even if the client goes away.
+        // Spawn a task, so that appended records are applied even if the client disconnects.
         self.spawn(async move {
             let mut committed = appended.committed;
             let waited = tokio::time::timeout(inner.write_timeout, &mut committed).await.ok();
@@ -498,7 +499,7 @@ impl Inner {
         Ok(appended.base_offset)
     }
 
-    /// Asks until everything in the log is committed; `false`: somebody else leads it.
+    /// Retries until the whole log is committed. Returns `false` if leadership is lost.
     async fn is_committed_late(&self, slot: &Slot, first: Option<Committed>) -> bool {
         if let Some(committed) = first
             && committed.await.is_ok()

@@ -7,10 +7,10 @@ use std::mem;
 
 use parking_lot::Mutex;
 
-/// Partitions that one request speaks of at most, unless a single item has more.
+/// Maximum partitions per request, unless a single item has more.
 const LARGEST_BATCH: usize = 10_000;
 
-/// What waits to be sent, by broker. One task at a time sends to each, so that what comes meanwhile goes together.
+/// Per-broker send queues. Each has one sender at a time, so concurrent items are batched.
 #[derive(Debug)]
 pub(super) struct Lanes<T>(Mutex<HashMap<i32, Vec<T>>>);
 
@@ -21,8 +21,7 @@ impl<T> Default for Lanes<T> {
 }
 
 impl<T> Lanes<T> {
-    /// Adds something for a broker; `true`: nobody sends to it, so the caller has to begin, and go on until [`Lanes::next`] has
-    /// nothing more.
+    /// Queues an item. If this returns `true`, the caller must send until [`Lanes::next`] is empty.
     pub(super) fn add(&self, node: i32, item: T) -> bool {
         match self.0.lock().entry(node) {
             Entry::Occupied(mut waiting) => {
@@ -36,8 +35,8 @@ impl<T> Lanes<T> {
         }
     }
 
-    /// What goes to a broker next, the oldest first and no two with the same key; empty: the lane has ended. `of` gives the key of an
-    /// item, and how many partitions it speaks of.
+    /// Returns the next batch, oldest first and with unique keys. An empty batch ends the lane.
+    /// `of` returns an item's key and partition count.
     pub(super) fn next<K: Hash + Eq>(&self, node: i32, of: impl Fn(&T) -> (K, usize)) -> Vec<T> {
         let mut lanes = self.0.lock();
         let Some(waiting) = lanes.get_mut(&node) else { return Vec::new() };
@@ -64,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_comes_while_a_request_is_under_way_goes_with_the_next() {
+    fn batches_items_queued_during_request() {
         let lanes = Lanes::default();
         assert!(lanes.add(1, "a1") && lanes.add(2, "x"), "no sender is active yet");
         assert!(!lanes.add(1, "b1") && !lanes.add(1, "a2") && !lanes.add(1, "a3"));

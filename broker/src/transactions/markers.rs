@@ -1,4 +1,4 @@
-//! Brings the end of transactions to the leaders of their partitions.
+//! Sends transaction markers to partition leaders.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use transactions::{Markers, TopicPartition};
 
 use super::coordinator::{Inner, Slot};
 
-/// A transaction's marker on its way to the leader of these partitions.
+/// A marker queued for the leader of these partitions.
 #[derive(Debug)]
 pub(super) struct Marking {
     slot: Arc<Slot>,
@@ -19,12 +19,12 @@ pub(super) struct Marking {
     partitions: Vec<TopicPartition>,
 }
 
-/// What is known of partitions that are sent nothing.
+/// Results for partitions that are sent no request.
 type Known = Vec<(TopicPartition, ErrorCode)>;
 
 impl Inner {
-    /// Sends markers to the leaders of their partitions. Gives what is known at once: of partitions that do not exist any more, and of
-    /// those without a leader.
+    /// Sends markers to partition leaders. Returns immediate results for deleted and leaderless
+    /// partitions.
     pub(super) fn send_markers(
         self: &Arc<Self>,
         slot: &Arc<Slot>,
@@ -41,7 +41,7 @@ impl Inner {
         known
     }
 
-    /// One request after another, until nothing waits for this broker.
+    /// Sends batches until this broker's queue is empty.
     async fn send_waiting_markers(self: Arc<Self>, leader: i32) {
         loop {
             let mut batch = self
@@ -50,7 +50,7 @@ impl Inner {
             if batch.is_empty() {
                 return;
             }
-            // Whoever leads the partition of the transactional id now sends them anew.
+            // The new coordinator resends these.
             batch.retain(|marking| !marking.slot.is_gone());
             if batch.is_empty() {
                 continue;
@@ -79,7 +79,8 @@ fn by_leader(
     let (mut by_leader, mut known) = (HashMap::<_, Vec<_>>::new(), Vec::new());
     for partition in partitions {
         match image.partition(&partition.0, partition.1).map(|of| of.leader) {
-            // It was deleted: AddPartitionsToTxn and AddOffsetsToTxn add no partition that the image lacks.
+            // It was deleted: AddPartitionsToTxn and AddOffsetsToTxn add no partition that the
+            // image lacks.
             None => known.push((partition.clone(), ErrorCode::NONE)),
             Some(leader) if image.broker(leader).is_none() => {
                 known.push((partition.clone(), ErrorCode::LEADER_NOT_AVAILABLE));

@@ -1,20 +1,21 @@
 //! The transaction coordinator: the executor around [`transactions::Coordinator`].
 //!
-//! | module | what |
+//! | module | purpose |
 //! |---|---|
 //! | [`coordinator`] | follows which partitions of `__transaction_state` are led here; carries out what their coordinators decide; reads a partition when its leadership begins; appends records, and waits until they are committed; what producers and administrators ask |
-//! | [`features`] | whether and how the cluster's brokers can have transactions |
-//! | [`markers`] | brings the end of transactions to the leaders of their partitions |
-//! | [`verify`] | asks coordinators whether partitions that are led here take part in a transaction |
-//! | [`asking`] | asks until the answer counts |
-//! | [`lanes`] | one request at a time to each broker, with all that waits for it |
-//! | [`others`] | what the coordinator needs of other nodes |
+//! | [`features`] | the `transaction.version` feature |
+//! | [`markers`] | sends markers to partition leaders |
+//! | [`verify`] | verifies that local partitions were added to a transaction |
+//! | [`asking`] | verification retries |
+//! | [`lanes`] | per-broker request batching |
+//! | [`others`] | the interface to other nodes |
 //!
 //! # Invariants
 //! - A request that changes something is answered when its record is committed.
-//! - While a partition loads, its transactional ids answer COORDINATOR_LOAD_IN_PROGRESS; nothing else waits for it.
-//! - A partition of a transaction is left without a marker only when the metadata that gave this broker the leadership, or newer one,
-//!   does not have it: whoever added it knew it, so it was deleted.
+//! - While a partition loads, its transactional ids answer COORDINATOR_LOAD_IN_PROGRESS; nothing
+//!   else waits for it.
+//! - A marker is skipped only if its partition is missing from metadata at least as new as this
+//!   leadership. The partition existed when it was added, so it must have been deleted.
 
 mod asking;
 mod coordinator;

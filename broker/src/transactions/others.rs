@@ -1,4 +1,4 @@
-//! What the coordinator needs of other nodes.
+//! The coordinator's interface to other nodes.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -12,15 +12,15 @@ use crate::cluster::Cluster;
 use crate::peers::Channel;
 use crate::producer_ids::ProducerIds;
 
-/// In this version markers say by which version their transaction has ended.
+/// The version in which markers carry their transaction version.
 const MARKERS_VERSION: i16 = 2;
 
 /// Other nodes, as the coordinator needs them.
 pub(crate) trait Others: Send + Sync + Debug {
-    /// A producer id that nobody else has.
+    /// Allocates a unique producer id.
     fn producer_id(&self) -> BoxFuture<'_, Result<i64, ErrorCode>>;
 
-    /// Has a broker write markers to partitions that it leads; `None`: it has not answered.
+    /// Asks a broker to write markers. Returns `None` if it does not respond.
     fn write_markers(
         &self,
         leader: i32,
@@ -51,7 +51,8 @@ impl Others for OtherNodes {
     }
 }
 
-/// Asks a broker, without the network if it is this one. `None`: it has not answered, or is out of service.
+/// Calls a broker, bypassing the network for this one. Returns `None` if it is fenced or does not
+/// respond.
 pub(super) async fn ask<R: Request>(
     cluster: &Cluster,
     node: i32,
@@ -66,7 +67,7 @@ pub(super) async fn ask<R: Request>(
         let answer = tokio::time::timeout(timeout, answer).await.ok()?;
         return answer.inspect_err(|error| tracing::warn!(%error, "{} failed", R::NAME)).ok();
     }
-    // Others lead its partitions then: nobody has to wait until the request has timed out.
+    // A fenced broker's partitions have new leaders, so do not wait for the timeout.
     let is_out = |image: &quorum::MetadataImage| image.broker(node).is_none_or(|of| of.fenced);
     tokio::select! {
         biased;

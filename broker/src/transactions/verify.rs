@@ -1,4 +1,5 @@
-//! Asks the coordinators of transactional ids whether partitions that are led here take part in a transaction (KIP-890).
+//! Verifies with transaction coordinators that local partitions were added to a transaction
+//! (KIP-890).
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -24,29 +25,29 @@ use crate::peers::Channel;
 
 const VERSION: i16 = 5;
 
-/// A question on its way to the coordinator of its transactional id.
+/// A queued verification request.
 #[derive(Debug)]
 pub(super) struct Verification {
     transaction: AddPartitionsToTxnTransaction,
-    /// Gets the answer; `None`: there is none.
+    /// Receives the response, or `None` if there is none.
     who: oneshot::Sender<Option<Codes>>,
 }
 
-/// Who writes in a transaction.
+/// A transactional producer.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Writer<'a> {
     pub(crate) transactional_id: &'a Str,
     pub(crate) producer_id: i64,
     pub(crate) producer_epoch: i16,
-    /// It works by version 2 of transactions: partitions are added that do not take part yet.
+    /// Whether it uses transaction version 2, which adds partitions implicitly.
     pub(crate) adds: bool,
 }
 
-/// Whether partitions take part in the open transaction of a producer: a code for each. The first records of a transaction are taken by
-/// a partition only after that, so that no transaction is left open that its coordinator does not know.
+/// Verifies that partitions are in the producer's open transaction, with one code each. This
+/// precedes a transaction's first append, so none is left open unknown to its coordinator.
 ///
-/// `begin` begins the verification where there has to be one, and returns it with the partitions that the coordinator is to be asked for.
-/// It is called before each question and after each answer.
+/// `begin` starts any required verification and returns it with the partitions to check. It is
+/// called before each request and after each response.
 pub(crate) async fn verify<V: PartialEq>(
     transactions: &TransactionCoordinator,
     cluster: &Arc<Cluster>,
@@ -62,7 +63,7 @@ pub(crate) async fn verify<V: PartialEq>(
     let longest = millis("add.partitions.to.txn.retry.backoff.max.ms");
     let patience = Patience {
         pause: millis("add.partitions.to.txn.retry.backoff.ms"),
-        // Others ask again by themselves.
+        // Older producers retry on the client side.
         longest: if writer.adds {
             longest.min(millis("request.timeout.ms"))
         } else {
@@ -98,9 +99,10 @@ impl Writer<'_> {
 
 fn for_producer(code: ErrorCode) -> ErrorCode {
     match code {
-        // Producers take this one for what it is in an answer to Produce.
+        // Producers expect this code in a Produce response.
         ErrorCode::PRODUCER_FENCED => ErrorCode::INVALID_PRODUCER_EPOCH,
-        // The coordinator does not know another of the partitions yet, and this one was not looked at: it has to be asked again.
+        // Not checked because the coordinator does not know another partition yet. Make it
+        // retriable.
         ErrorCode::OPERATION_NOT_ATTEMPTED => ErrorCode::NETWORK_EXCEPTION,
         other => other,
     }
@@ -126,7 +128,7 @@ fn coordinator(image: &MetadataImage, transactional_id: &str) -> Option<i32> {
     image.broker(topic.partition(partition)?.leader).map(|broker| broker.id)
 }
 
-/// One request after another, until nobody waits for this coordinator.
+/// Sends batches until this coordinator's queue is empty.
 async fn ask_waiting(inner: Arc<Inner>, cluster: Arc<Cluster>, coordinator: i32) {
     loop {
         let lanes = &inner.verifications;
@@ -148,7 +150,7 @@ async fn ask_waiting(inner: Arc<Inner>, cluster: Arc<Cluster>, coordinator: i32)
         let answer = ask(&cluster, coordinator, Channel::Verification, VERSION, &request).await;
         let mut answers = by_id(answer);
         for (id, who) in waiting {
-            // Whoever asked may have gone.
+            // The requester may have disconnected.
             who.send(answers.remove(&id)).ok();
         }
     }

@@ -1,4 +1,4 @@
-//! Kafka's offset checkpoint files: one offset a partition, as text (`OffsetCheckpointFile`).
+//! Kafka's text checkpoint files, with one offset per partition (`OffsetCheckpointFile`).
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -16,13 +16,10 @@ pub type PartitionName = (String, i32);
 /// Why a checkpoint file cannot be read.
 #[derive(Debug, Error)]
 pub enum CheckpointError {
-    /// A call on the disk failed.
     #[error(transparent)]
     Disk(#[from] DiskError),
-    /// The file is not a checkpoint.
     #[error("{path} is not an offset checkpoint file (line {line}): restore or remove it")]
     Malformed {
-        /// The file.
         path: String,
         /// Line, from 1.
         line: usize,
@@ -42,7 +39,7 @@ pub fn read(disk: &dyn Disk, path: &Path) -> Result<BTreeMap<PartitionName, i64>
 /// Replaces a checkpoint, durably.
 ///
 /// # Errors
-/// The first failed call; the old content is there then.
+/// If a disk operation fails. The old content remains.
 pub fn write(
     disk: &dyn Disk,
     path: &Path,
@@ -80,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn checkpoints_come_back() {
+    fn checkpoints_round_trip() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("recovery-point-offset-checkpoint");
         let disk = crate::OsDisk;
@@ -95,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_checkpoint_is_named_by_line() {
+    fn reports_malformed_line() {
         assert_eq!(parse(""), Err(1));
         assert_eq!(parse("0\n1\n"), Err(2));
         assert_eq!(parse("0\n1\na x 3\n"), Err(3));

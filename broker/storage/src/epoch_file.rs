@@ -1,12 +1,13 @@
-//! What the data folder remembers of its last registration.
+//! The broker epoch stored in the data directory.
 //!
-//! A broker that comes back with its last epoch has lost nothing that counted, and stays eligible to lead (KIP-966). Kafka
-//! can say so after a clean stop only. Here a replica counts a record as held when it is on disk
-//! (`log.flush.before.ack`), so a killed broker has it as well: the epoch is noted as soon as the broker registers. Once
-//! that config has been off for a moment, only a clean stop notes it, until the next start.
+//! A broker that restarts with its last epoch has lost no acknowledged data and stays eligible to
+//! lead (KIP-966). Kafka stores it only on clean shutdown. With `log.flush.before.ack`, a killed
+//! broker loses nothing either, so the epoch is stored at registration. Once that config has been
+//! off, only a clean shutdown stores it until the next start.
 //!
-//! A copy of the folder that was made while the broker ran remembers the same epoch and lacks what came later, so in a copy the
-//! epoch does not count ([`FolderMark`]). One that was made after a clean stop has `.kafka_cleanshutdown`, and is whole.
+//! A copy of a running broker's directory has the same epoch but lacks later data, so its epoch is
+//! ignored ([`FolderMark`]). A copy made after a clean shutdown has `.kafka_cleanshutdown` and is
+//! complete.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -20,17 +21,17 @@ const FILE_NAME: &str = "broker-epoch";
 pub struct EpochFile {
     disk: Arc<dyn Disk>,
     path: PathBuf,
-    /// What the file says; `None` when there is none.
+    /// The stored epoch, if any.
     noted: Option<i64>,
-    /// Something may have been acknowledged that is not on the disk.
+    /// Whether unflushed records may have been acknowledged.
     tainted: bool,
 }
 
 impl EpochFile {
-    /// Reads the file in the data folder, and marks the folder if it is new or a copy.
+    /// Reads the file, and marks the data directory if it is new or a copy.
     ///
     /// # Errors
-    /// The disk refuses. A file that cannot be understood counts as none: that is the safe side.
+    /// If a disk operation fails. A malformed file is safely treated as missing.
     pub fn open(disk: Arc<dyn Disk>, dir: &Path) -> Result<Self, DiskError> {
         let path = dir.join(FILE_NAME);
         let mark = FolderMark::read(&*disk, dir)?;
@@ -41,7 +42,7 @@ impl EpochFile {
                  other brokers before it rejoins the ISR",
                 dir.display()
             );
-            // Durable before the folder is marked as an original again.
+            // The removal must be durable before the directory is marked as an original.
             disk.remove(&path)?;
             disk.sync_dir(dir)?;
         }
@@ -54,16 +55,16 @@ impl EpochFile {
         Ok(Self { disk, path, noted, tainted: false })
     }
 
-    /// The last epoch that nothing was lost since, -1 for none.
+    /// Returns the last epoch since which no data was lost, or -1.
     pub fn epoch(&self) -> i64 {
         self.noted.unwrap_or(-1)
     }
 
-    /// Notes the epoch, or takes the note away when `durable` (what is acknowledged is on disk) does not hold. Called
-    /// before any partition works by that.
+    /// Stores the epoch, or removes it unless acknowledged records are `durable`. Must be called
+    /// before partitions use that setting.
     ///
     /// # Errors
-    /// The disk refuses.
+    /// If a disk operation fails.
     pub fn note(&mut self, broker_epoch: i64, durable: bool) -> Result<(), DiskError> {
         self.tainted |= !durable;
         let wanted = (!self.tainted).then_some(broker_epoch);
@@ -107,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_of_the_folder_remembers_nothing() {
+    fn copied_directory_has_no_epoch() {
         let dir = tempfile::tempdir().unwrap();
         let [data, copy] = ["data", "copy"].map(|name| dir.path().join(name));
         let open = |dir: &Path| EpochFile::open(Arc::new(OsDisk), dir).unwrap();
@@ -123,14 +124,14 @@ mod tests {
         assert_eq!(open(&data).epoch(), -1, "nor does it later");
         open(&data).note(8, true).unwrap();
         assert_eq!(open(&data).epoch(), 8);
-        // The volume's folder may get another name.
+        // Renaming the directory does not make it a copy.
         std::fs::rename(&data, &copy).unwrap();
         assert_eq!(open(&copy).epoch(), 8);
     }
 
-    /// Versions that made no mark wrote the same file.
+    /// Older versions wrote the epoch file without a mark.
     #[test]
-    fn a_folder_without_a_mark_is_believed_once() {
+    fn trusts_unmarked_directory_once() {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join(FILE_NAME), "7").unwrap();
         let open = || EpochFile::open(Arc::new(OsDisk), dir.path()).unwrap();

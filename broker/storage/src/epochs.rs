@@ -1,4 +1,5 @@
-//! Leader epochs of a log: which leader epoch began at which offset (`leader-epoch-checkpoint`, KIP-101).
+//! Leader epochs of a log: which leader epoch began at which offset (`leader-epoch-checkpoint`,
+//! KIP-101).
 
 use std::fmt::Write;
 use std::path::Path;
@@ -17,19 +18,18 @@ pub struct EpochStart {
     pub start_offset: i64,
 }
 
-/// Epochs and offsets, both ascending. In memory; written with the next flush, and what a crash loses of it is
-/// read back from the batches. A log that never had a second segment needs no file before it is closed.
+/// The leader epoch cache, in ascending order. It is written with the next flush and rebuilt from
+/// batches after a crash. A single-segment log needs no file until it is closed.
 #[derive(Debug, Default)]
 pub struct LeaderEpochs {
     entries: Vec<EpochStart>,
-    /// Counts the changes that the file must get; 0: as it was read from there. An older state never replaces a newer one in
-    /// the file, in whatever order flushes end.
+    /// Change counter, 0 when loaded. Keeps out-of-order flushes from writing an older state.
     version: u64,
     /// The last entry has no record yet and need not be written: see [`LeaderEpochs::begin`].
     begun: bool,
 }
 
-/// The epochs of one moment, to be written.
+/// A snapshot of the epochs to write.
 #[derive(Debug)]
 pub(crate) struct EpochsFile {
     pub(crate) version: u64,
@@ -59,8 +59,8 @@ impl LeaderEpochs {
         self.entries.last().map(|e| e.epoch)
     }
 
-    /// Notes that a batch of `epoch` begins at `offset`. Epochs that contradict it (not older, or not before it)
-    /// are dropped, as in Kafka.
+    /// Records that a batch of `epoch` starts at `offset`. Conflicting entries are dropped, as in
+    /// Kafka.
     pub(crate) fn assign(&mut self, epoch: i32, offset: i64) {
         if epoch < 0 || self.latest() == Some(epoch) {
             return;
@@ -70,8 +70,8 @@ impl LeaderEpochs {
         self.version += 1;
     }
 
-    /// Notes that this node leads from `offset`, the log's end, on under `epoch`. It is written with the first record
-    /// under it: after a crash or stop before that, nobody can have seen the epoch's end, and a start drops it anyway.
+    /// Starts a leadership at log end `offset`. The entry is persisted with its first record.
+    /// Before that, its end cannot have been observed and a restart drops it anyway.
     pub(crate) fn begin(&mut self, epoch: i32, offset: i64) {
         if epoch < 0 || self.latest().is_some_and(|latest| latest >= epoch) {
             return;
@@ -92,9 +92,9 @@ impl LeaderEpochs {
         count.checked_sub(1).map(|i| self.entries[i].epoch)
     }
 
-    /// Answers OffsetForLeaderEpoch: the largest known epoch not above `epoch` and the offset where it ends.
-    /// Kafka's rules (KIP-279): the current epoch ends at the log's end; an older one where the next begins; for
-    /// one below all known the start of the first is its end; `None` when nothing can be said.
+    /// Returns the largest known epoch not above `epoch` and its end offset, or `None` if undefined
+    /// (KIP-279). The current epoch ends at the log end, an older one where the next starts, and
+    /// one below all known epochs at the start of the first.
     pub fn end_offset_for(&self, epoch: i32, log_end_offset: i64) -> Option<(i32, i64)> {
         let latest = self.latest()?;
         if epoch < 0 || epoch > latest {
@@ -109,7 +109,7 @@ impl LeaderEpochs {
         Some((floor, end))
     }
 
-    /// Forgets what begins at or after `offset`.
+    /// Removes the epochs that start at or after `offset`.
     pub(crate) fn truncate_from_end(&mut self, offset: i64) {
         let before = self.entries.len();
         self.entries.retain(|e| e.start_offset < offset);
@@ -118,7 +118,7 @@ impl LeaderEpochs {
         self.begun = false;
     }
 
-    /// An epoch that began without a record, and has one now, has to be written, whatever comes next.
+    /// Marks a started epoch for writing once it has a record.
     fn count_begun(&mut self, end_offset: i64) {
         if self.begun && self.entries.last().is_some_and(|last| last.start_offset < end_offset) {
             self.begun = false;
@@ -126,20 +126,20 @@ impl LeaderEpochs {
         }
     }
 
-    /// Takes the place of what is here: the entries of another log with the same records.
+    /// Copies the entries of another log with the same records.
     pub(crate) fn take_over(&mut self, other: &Self) {
         *self =
             Self { entries: other.entries.clone(), version: self.version + 1, begun: other.begun };
     }
 
-    /// Forgets everything: the log begins anew.
+    /// Removes all entries when the log is reset.
     pub(crate) fn clear(&mut self) {
         *self = Self { entries: Vec::new(), version: self.version + 1, begun: false };
     }
 
-    /// Forgets epochs that end at `offset` or before. The one that holds it keeps its true beginning, unlike Kafka's: a
-    /// follower that wrote up to `offset` under an older epoch has parted from this log, and must hear of it, for what it
-    /// remembers of producers is wrong.
+    /// Removes the epochs that end at or before `offset`. Unlike in Kafka, the remaining one keeps
+    /// its true start. A follower that wrote up to `offset` in an older epoch has wrong producer
+    /// state and must learn that it diverged.
     pub(crate) fn truncate_from_start(&mut self, offset: i64) {
         let floor = self.entries.partition_point(|e| e.start_offset <= offset);
         if floor > 1 {
@@ -148,7 +148,8 @@ impl LeaderEpochs {
         }
     }
 
-    /// The file's new content, unless it has this state (`written`) already. `end_offset` is the log's.
+    /// Returns the content to write if it is newer than version `written`. `end_offset` is the log
+    /// end.
     pub(crate) fn unwritten(&mut self, written: u64, end_offset: i64) -> Option<EpochsFile> {
         self.count_begun(end_offset);
         let content = || EpochsFile { version: self.version, content: self.format() };
@@ -207,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn the_file_is_kafkas_and_comes_back() {
+    fn round_trips_in_kafka_format() {
         let mut epochs = epochs();
         let EpochsFile { version, content } = epochs.unwritten(0, 30).unwrap();
         assert_eq!(content, "0\n3\n1 0\n3 10\n4 25\n");
@@ -218,10 +219,10 @@ mod tests {
         }
     }
 
-    /// What has records must be in the file before the recovery point passes them, even when the leadership ended before
-    /// anything was flushed: after a crash nobody reads the epoch back from there.
+    /// An epoch with records must be persisted before the recovery point passes them, since
+    /// recovery does not scan below it.
     #[test]
-    fn a_leadership_that_ends_before_a_flush_is_written_all_the_same() {
+    fn persists_epoch_that_ends_before_flush() {
         let written = |end: fn(&mut LeaderEpochs)| {
             let mut epochs = epochs();
             let written = epochs.version;

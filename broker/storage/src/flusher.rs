@@ -1,8 +1,9 @@
 //! Group commit: threads of one log directory that make logs durable.
 //!
-//! A partition that has new records asks once ([`Flusher::request`]); everything that is appended until a thread
-//! comes to it becomes durable by the same `fdatasync`, and the file system joins those of several partitions. What one
-//! partition asks for while it is being flushed is begun at once by another thread: its next batches need not wait for two syncs.
+//! A partition with new records calls [`Flusher::request`] once. One `fdatasync` covers everything
+//! appended until a thread picks it up, and the file system merges the syncs of several partitions.
+//! A request during a flush starts immediately on another thread, so batches do not wait for two
+//! syncs.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -17,20 +18,19 @@ use parking_lot::{Condvar, Mutex};
 
 use crate::DiskError;
 
-/// Threads of one log directory: syncs of several partitions run at once, so that the file system's journal can
-/// commit them together.
+/// Threads per log directory. Concurrent syncs can share a journal commit.
 const THREADS: usize = 4;
 
-/// What can be made durable.
+/// A log that can be flushed.
 pub trait FlushTarget: Send + Sync {
-    /// Makes everything that it holds now durable and tells those who wait. Called from a flusher thread.
+    /// Flushes all current data and notifies waiters. Called from a flusher thread.
     ///
     /// # Errors
-    /// The failed sync: final for the directory.
+    /// If the sync fails, which is fatal for the directory.
     fn flush(&self) -> Result<(), DiskError>;
 }
 
-/// Called once, with the error that ended the directory's writing life.
+/// Called once with the directory's fatal error.
 pub type OnFailure = Box<dyn Fn(&DiskError) + Send + Sync>;
 
 struct Shared {
@@ -42,12 +42,13 @@ struct Shared {
 
 #[derive(Default)]
 struct Queue {
-    // Bounded by the number of partitions: a target asks again only after it was taken out.
+    // Bounded by the partition count, since each target is queued at most once.
     targets: VecDeque<Arc<dyn FlushTarget>>,
     closed: bool,
 }
 
-/// The flusher of one log directory. Dropping it ends its threads after the requests that are queued.
+/// The flusher of one log directory. Dropping it ends its threads after the requests that are
+/// queued.
 pub struct Flusher {
     shared: Arc<Shared>,
     threads: Vec<JoinHandle<()>>,
@@ -57,7 +58,7 @@ impl Flusher {
     /// Starts the threads.
     ///
     /// # Errors
-    /// When the system makes no thread.
+    /// If a thread cannot be spawned.
     pub fn start(on_failure: OnFailure) -> io::Result<Self> {
         let shared = Arc::new(Shared {
             queue: Mutex::default(),
@@ -108,7 +109,7 @@ fn run(shared: &Shared) {
     }
 }
 
-/// A panic is a bug, and no reason to go on with a log that nobody flushes.
+/// Treats a panic as a failure, so that a log is never left unflushed silently.
 fn flush(target: &dyn FlushTarget) -> Result<(), DiskError> {
     let flushed = catch_unwind(AssertUnwindSafe(|| target.flush()));
     flushed.unwrap_or_else(|_| {
@@ -123,8 +124,8 @@ impl Drop for Flusher {
         self.shared.wake.notify_all();
         let me = std::thread::current().id();
         for thread in self.threads.drain(..) {
-            // The last owner may be a flusher thread itself; a thread cannot wait for its own end. A panic of a
-            // thread has been reported by then.
+            // The last owner may be a flusher thread, which cannot join itself. Panics have already
+            // been reported.
             if thread.thread().id() != me {
                 let _ = thread.join();
             }

@@ -1,8 +1,7 @@
-//! Whether the data folder is the one that this broker has written to all along, or a copy of it.
+//! Detects whether the data directory is the original or a copy.
 //!
-//! A copy is a copy of some moment: records that were acknowledged later are missing in it. What is written in the files goes
-//! along with them, so the folder holds a file that says which file it is itself. A snapshot of the whole volume cannot be told
-//! from the volume.
+//! A copy lacks records acknowledged after it was made. File contents are copied too, so the mark
+//! file stores its file identity. A snapshot of the whole volume cannot be detected.
 
 use std::io::IoSlice;
 use std::path::Path;
@@ -11,36 +10,36 @@ use crate::{Disk, DiskError, OpenMode};
 
 const FILE_NAME: &str = "folder-mark";
 
-/// What the mark says.
+/// The result of checking the mark.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FolderMark {
-    /// There is none: the folder is new, or comes from a version that made none.
+    /// No mark: the directory is new or from an older version.
     Missing,
-    /// This is the folder that was marked, or the disk cannot tell files apart.
+    /// This is the marked directory, or the disk has no file identities.
     Original,
-    /// The folder was copied after it was marked.
+    /// The directory was copied after it was marked.
     Copy,
 }
 
 impl FolderMark {
-    /// Reads the mark of a folder.
+    /// Reads a directory's mark.
     ///
     /// # Errors
-    /// The disk refuses.
+    /// If a disk operation fails.
     pub fn read(disk: &dyn Disk, dir: &Path) -> Result<Self, DiskError> {
         let path = dir.join(FILE_NAME);
         let Some(content) = disk.read_file(&path)? else { return Ok(Self::Missing) };
         let Some(present) = disk.identity(&path)? else { return Ok(Self::Original) };
         let marked = std::str::from_utf8(&content).ok().and_then(|text| text.parse().ok());
-        // One that cannot be read counts as that of a copy: that is the safe side.
+        // Treat an unreadable mark as a copy, to be safe.
         let is_same = marked.is_some_and(|marked| present.is_same(&marked));
         Ok(if is_same { Self::Original } else { Self::Copy })
     }
 
-    /// Marks the folder as the one that is written to from now on.
+    /// Marks the directory as the original.
     ///
     /// # Errors
-    /// The disk refuses.
+    /// If a disk operation fails.
     pub fn write(disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
         let path = dir.join(FILE_NAME);
         let temporary = dir.join(format!("{FILE_NAME}.tmp"));

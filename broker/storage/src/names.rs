@@ -1,13 +1,13 @@
-//! Which names in a folder are durable.
+//! Tracks which directory entries are durable.
 //!
-//! A sync of a folder is enough for all names that were made in it before, whoever made them and whoever syncs. So names are
-//! counted, and a name that a later sync of its folder has covered needs none of its own.
+//! One directory sync covers all earlier entries. Entries are numbered, so those already covered
+//! need no further sync.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::DiskError;
 
-/// The names that were made in one folder, in their order.
+/// The sequence of entries created in one directory.
 #[derive(Debug, Default)]
 pub(crate) struct Names {
     made: AtomicU64,
@@ -15,22 +15,22 @@ pub(crate) struct Names {
 }
 
 impl Names {
-    /// Counts a name that exists by now; gives its number, from 1.
+    /// Registers an entry that already exists and returns its number, starting at 1.
     pub(crate) fn add(&self) -> u64 {
         self.made.fetch_add(1, Ordering::AcqRel) + 1
     }
 
-    /// The number of the newest name.
+    /// Returns the latest entry's number.
     pub(crate) fn newest(&self) -> u64 {
         self.made.load(Ordering::Acquire)
     }
 
-    /// Whether the name with this number and all before it are durable.
+    /// Returns whether all entries up to `number` are durable.
     pub(crate) fn are_durable(&self, number: u64) -> bool {
         self.synced.load(Ordering::Acquire) >= number
     }
 
-    /// Runs `sync`, after which all names are durable that exist now.
+    /// Runs `sync` and marks all current entries durable.
     pub(crate) fn synced_by(
         &self,
         sync: impl FnOnce() -> Result<(), DiskError>,
@@ -41,7 +41,7 @@ impl Names {
         Ok(())
     }
 
-    /// Runs `sync` unless the name with this number is durable.
+    /// Runs `sync` unless the given entry is durable.
     pub(crate) fn sync_up_to(
         &self,
         number: u64,
@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_is_synced_once_and_with_those_made_before() {
+    fn one_sync_covers_earlier_entries() {
         let names = Names::default();
         let (first, second) = (names.add(), names.add());
         let mut syncs = 0;
@@ -71,9 +71,9 @@ mod tests {
         assert!(names.are_durable(second));
     }
 
-    /// The system may have read the folder before the name was there.
+    /// The kernel may have read the directory before the entry existed.
     #[test]
-    fn a_name_that_is_made_during_a_sync_needs_another() {
+    fn entry_created_during_sync_needs_another() {
         let names = Names::default();
         names.add();
         let during = std::cell::Cell::new(0);

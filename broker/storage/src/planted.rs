@@ -1,26 +1,26 @@
-//! Bugs made on purpose, to see that the simulation finds them.
+//! Deliberate storage bugs that the simulation must detect.
 
 use std::cell::Cell;
 
 /// A sync of a log's first flush.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FirstSync {
-    /// Of the log's folder: the names of its files.
+    /// The partition directory's entries.
     FileNames,
-    /// Of the file that says which topic the folder belongs to.
+    /// The topic id file.
     TopicId,
-    /// Of the log directory: the folder's own name.
+    /// The partition's entry in the log directory.
     FolderName,
 }
 
-/// What a log forgets of its transactions.
+/// Transaction state that a log loses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Forgotten {
-    /// After a crash: which were aborted by the markers that were not flushed.
+    /// Aborts in the unflushed tail, after a crash.
     AbortedInTail,
-    /// In the snapshots of its producers: which are running.
+    /// Open transactions, in producer snapshots.
     Running,
-    /// When it is truncated: that a transaction is not aborted any more whose marker goes.
+    /// The reopening of a transaction whose abort marker is truncated.
     Truncated,
 }
 
@@ -33,8 +33,8 @@ thread_local! {
     static KEEPS_ENTRIES: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Whether logs that this thread opens from now on take what was not flushed as it is, without a look at its CRCs. A disk may have
-/// written the end of a batch, and not its middle.
+/// Makes logs opened on this thread skip the CRC check of their unflushed tail, where a batch may
+/// be torn in the middle.
 pub fn trust_tails(trust: bool) {
     TRUSTS_TAILS.set(trust);
 }
@@ -43,8 +43,8 @@ pub(crate) fn trusts_tails() -> bool {
     TRUSTS_TAILS.get()
 }
 
-/// Whether logs of this thread go on to change files by their names when they have left their folders, which may be other logs' by
-/// then.
+/// Makes this thread's logs keep modifying directories they have released, which other logs may now
+/// own.
 pub fn ignore_leaving(ignore: bool) {
     IGNORES_LEAVING.set(ignore);
 }
@@ -53,7 +53,7 @@ pub(crate) fn ignores_leaving() -> bool {
     IGNORES_LEAVING.get()
 }
 
-/// Whether this thread leaves partitions in the checkpoint files whose folders it removes. The next checkpoint is without them.
+/// Makes this thread keep removed partitions in the checkpoint files until the next checkpoint.
 pub fn keep_entries(keep: bool) {
     KEEPS_ENTRIES.set(keep);
 }
@@ -62,7 +62,7 @@ pub(crate) fn keeps_entries() -> bool {
     KEEPS_ENTRIES.get()
 }
 
-/// Whether this thread lets compacted segments take the place of others before they are durable.
+/// Makes this thread swap in compacted segments before they are durable.
 pub fn trust_compaction(trust: bool) {
     TRUSTS_COMPACTION.set(trust);
 }
@@ -71,7 +71,7 @@ pub(crate) fn trusts_compaction() -> bool {
     TRUSTS_COMPACTION.get()
 }
 
-/// Which sync this thread leaves out when it makes a log durable for the first time.
+/// Makes this thread skip one sync of a log's first flush.
 pub fn leave_out(sync: Option<FirstSync>) {
     LEFT_OUT.set(sync);
 }
@@ -80,7 +80,7 @@ pub(crate) fn leaves_out(sync: FirstSync) -> bool {
     LEFT_OUT.get() == Some(sync)
 }
 
-/// What logs of this thread forget of their transactions.
+/// Makes this thread's logs lose the given transaction state.
 pub fn forget(what: Option<Forgotten>) {
     FORGOTTEN.set(what);
 }

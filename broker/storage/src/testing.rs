@@ -1,4 +1,4 @@
-//! For tests of this crate and of others: the real disk, with calls that the test delays, counts or makes fail.
+//! Test support: a real disk whose calls can be delayed, counted or failed.
 
 use std::fs::File;
 use std::io::{self, IoSlice};
@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use crate::{Disk, DiskError, DiskFile, OpenMode, OsDisk};
 
-/// A call that the test is asked about.
+/// A disk operation passed to the hook.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Call {
     /// Before a file is opened or created.
@@ -18,17 +18,17 @@ pub enum Call {
     Write,
     /// Before a sync.
     Sync,
-    /// After a sync, before its caller hears of it.
+    /// After a sync, before it returns.
     Synced,
-    /// Before a sync of a folder.
+    /// Before a directory sync.
     SyncFolder,
-    /// A file that was opened is closed, or could not be opened. The hook's error is ignored.
+    /// A file is closed or failed to open. The hook's error is ignored.
     Close,
 }
 
 type Hook = dyn Fn(Call, &Path) -> io::Result<()> + Send + Sync;
 
-/// Asks `hook` before the call; its error is the call's.
+/// A disk that runs `hook` before each call and propagates its error.
 #[derive(Clone)]
 pub struct HookedDisk(Arc<Hook>);
 
@@ -38,14 +38,14 @@ struct HookedFile {
     disk: HookedDisk,
 }
 
-/// Whether a file holds records.
+/// Returns whether `path` is a log segment.
 #[must_use]
 pub fn is_log(path: &Path) -> bool {
     path.extension().is_some_and(|suffix| suffix == "log")
 }
 
 impl HookedDisk {
-    /// A disk whose calls `hook` is asked about.
+    /// Creates a disk that passes each call to `hook`.
     pub fn new(hook: impl Fn(Call, &Path) -> io::Result<()> + Send + Sync + 'static) -> Arc<Self> {
         Arc::new(Self(Arc::new(hook)))
     }

@@ -1,53 +1,52 @@
-//! Whether a log directory takes writes: a state machine without a clock.
+//! Clock-free state machine that decides whether a log directory accepts writes.
 
 use crate::{DiskError, DiskFailure};
 
-/// Pause before a disk that was full is asked again, doubled each time that it fills up again soon.
+/// Initial backoff before probing a full disk. Doubles whenever the disk refills quickly.
 const FIRST_PAUSE_MS: u64 = 500;
-/// Longest of those pauses.
 const MAX_PAUSE_MS: u64 = 30_000;
-/// A disk that is full again so soon after it had room has no room to speak of.
+/// A disk that refills within this time had no significant free space.
 const SOON_MS: u64 = 60_000;
 
-/// What a log directory does with writes.
+/// Write state of a log directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Writes {
-    /// It takes them.
+    /// Writes are accepted.
     #[default]
     Open,
-    /// There is no room: it takes none until a probe has found that there is.
+    /// The disk is full. Writes are rejected until a probe finds free space.
     Full,
-    /// The device cannot be trusted any more: it takes none in this life of the process.
+    /// The device failed. Writes are rejected until the process restarts.
     Failed,
 }
 
-/// Follows what writes and probes bring. A disk that refuses one partition refuses the others next: all stop at once, so that
-/// other replicas take over, and what room is left stays for the metadata.
+/// Tracks the results of writes and probes. A disk error on one partition will soon hit the others,
+/// so all stop together. Other replicas take over, and the remaining space is left for metadata.
 #[derive(Debug, Default)]
 pub struct WriteGate {
     writes: Writes,
-    /// When the next probe is due; `None` until the first look after it filled up.
+    /// Time of the next probe. `None` until the first poll after the disk fills.
     probe_at_ms: Option<u64>,
     pause_ms: u64,
-    /// When a probe last found room.
+    /// Time of the last successful probe.
     opened_ms: Option<u64>,
 }
 
 impl WriteGate {
-    /// What holds now.
+    /// Returns the current state.
     pub fn writes(&self) -> Writes {
         self.writes
     }
 
-    /// A write, or a sync, was refused. Returns whether that changes what holds.
+    /// Records a failed write or sync. Returns whether the state changed.
     pub fn refused(&mut self, error: &DiskError) -> bool {
         let next = if error.failure == DiskFailure::Descriptors && error.is_transient() {
-            // What has its files open goes on, and the disk has room: this says nothing of other partitions.
+            // Other partitions are unaffected: open files still work and the disk has space.
             return false;
         } else if error.is_transient() {
             Writes::Full
         } else if error.failure == DiskFailure::NotFound {
-            // The folder of a deleted topic may vanish under a write; that is no failure of the disk.
+            // A deleted topic's directory may vanish during a write. That is not a disk failure.
             return false;
         } else {
             Writes::Failed
@@ -63,7 +62,7 @@ impl WriteGate {
         changes
     }
 
-    /// Whether it is time to probe for room. `now_ms` is by any clock that never goes back. Call now and then.
+    /// Returns whether to probe for free space. Call periodically with a monotonic `now_ms`.
     pub fn probe_is_due(&mut self, now_ms: u64) -> bool {
         if self.writes != Writes::Full {
             return false;
@@ -78,7 +77,7 @@ impl WriteGate {
         false
     }
 
-    /// A probe has found room, or not. Returns whether writes are taken again.
+    /// Records the result of a probe. Returns whether writes resume.
     pub fn probed(&mut self, found_room: bool, now_ms: u64) -> bool {
         if self.writes != Writes::Full {
             return false;
@@ -108,13 +107,13 @@ mod tests {
         error("write", ErrorKind::StorageFull)
     }
 
-    /// When the next probe is due, looking each millisecond.
+    /// Polls every millisecond until a probe is due.
     fn wait(gate: &mut WriteGate, from: u64) -> u64 {
         (from..from + 2 * MAX_PAUSE_MS).find(|now| gate.probe_is_due(*now)).unwrap()
     }
 
     #[test]
-    fn a_full_disk_is_probed_until_it_has_room() {
+    fn probes_full_disk_until_space_is_free() {
         let mut gate = WriteGate::default();
         assert!(!gate.probe_is_due(0));
         assert!(gate.refused(&full()));
@@ -130,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn who_fills_up_again_soon_waits_longer_each_time() {
+    fn backoff_grows_when_disk_refills_quickly() {
         let mut gate = WriteGate::default();
         let (mut now, mut pauses) = (0, Vec::new());
         for _ in 0..10 {
@@ -148,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_device_is_not_probed_and_does_not_come_back() {
+    fn failed_device_is_never_probed_or_reopened() {
         let mut gate = WriteGate::default();
         gate.refused(&full());
         assert!(gate.refused(&error("sync", ErrorKind::StorageFull)), "a failed sync is final");

@@ -46,7 +46,7 @@ async fn configs(
 }
 
 #[tokio::test]
-async fn an_empty_list_of_keys_asks_for_all() {
+async fn empty_key_list_describes_all_configs() {
     let broker = TestBroker::start(&[]).await;
     let mut conn = broker.connect().await;
     let mut count = async |configuration_keys| {
@@ -120,7 +120,7 @@ async fn topics_are_created_in_every_version_and_described() {
 }
 
 #[tokio::test]
-async fn a_mixed_batch_is_answered_topic_by_topic() {
+async fn mixed_batch_returns_per_topic_results() {
     let broker = TestBroker::start(&[]).await;
     broker.create(&[("old", 1)]).await;
     let table = [
@@ -149,7 +149,7 @@ async fn a_mixed_batch_is_answered_topic_by_topic() {
 }
 
 #[tokio::test]
-async fn a_topic_deleted_and_created_again_is_another_one_and_empty() {
+async fn recreated_topic_is_distinct_and_empty() {
     let mut broker = TestBroker::start(&[]).await;
     broker.create(&[("t", 1)]).await;
     let mut conn = broker.connect().await;
@@ -198,7 +198,7 @@ async fn end_offset(conn: &mut Conn, topic: &str) -> i64 {
 }
 
 #[tokio::test]
-async fn partitions_are_added_and_never_taken_away() {
+async fn partition_count_can_only_grow() {
     let broker = TestBroker::start(&[]).await;
     broker.create(&[("t", 2)]).await;
     let mut conn = broker.connect().await;
@@ -260,7 +260,7 @@ async fn every_config_is_described_with_its_source() {
 }
 
 #[tokio::test]
-async fn configs_change_while_running_and_stay_after_a_restart() {
+async fn dynamic_configs_apply_and_survive_restart() {
     let mut broker = TestBroker::start(&[]).await;
     broker.create(&[("t", 1)]).await;
     let mut conn = broker.connect().await;
@@ -302,7 +302,7 @@ async fn configs_change_while_running_and_stay_after_a_restart() {
 }
 
 #[tokio::test]
-async fn the_old_alter_configs_replaces_all() {
+async fn legacy_alter_configs_replaces_all_configs() {
     let broker = TestBroker::start(&[]).await;
     broker.create(&[("t", 1)]).await;
     let mut conn = broker.connect().await;

@@ -24,7 +24,7 @@ async fn start(authority: &Authority, more: &[(&str, &str)]) -> (BrokerHandle, T
     (Broker::start(config).await.unwrap(), data)
 }
 
-/// The status of `METHOD /path`, once the broker serves it.
+/// Returns the status of `METHOD /path` once the broker serves it.
 async fn status(
     origin: &str,
     keys: &Properties,
@@ -53,7 +53,7 @@ fn origins(broker: &BrokerHandle) -> [String; 2] {
 }
 
 #[tokio::test]
-async fn safety_needs_a_login_with_a_right_on_the_cluster_and_probes_do_not() {
+async fn safety_api_requires_cluster_permission_but_probes_do_not() {
     let authority = Authority::new("cluster");
     let (broker, _data) = start(&authority, &[]).await;
     let (of, trust) = (|user| authority.client(user).inline(), authority.trust());
@@ -88,7 +88,7 @@ async fn safety_needs_a_login_with_a_right_on_the_cluster_and_probes_do_not() {
 }
 
 #[tokio::test]
-async fn while_the_listener_allows_plaintext_a_request_without_a_login_is_anonymous() {
+async fn unauthenticated_request_is_anonymous_while_plaintext_is_allowed() {
     let authority = Authority::new("cluster");
     for (super_users, expected) in [("User:broker;User:ANONYMOUS", 200), ("User:broker", 403)] {
         let more =

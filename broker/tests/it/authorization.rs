@@ -1,4 +1,5 @@
-//! ACLs. The clients are anonymous: they create ACLs as a super user, and are held to them after a restart.
+//! ACL tests. Anonymous clients create ACLs as a super user and are subject to them after a
+//! restart.
 
 mod acls;
 mod every_api;
@@ -26,7 +27,7 @@ fn admin(port: u16) -> Admin {
     Client::new(ClientConfig::new(&format!("127.0.0.1:{port}"))).admin()
 }
 
-/// A broker with the topics `mine` and `hidden`, whose clients are super users.
+/// Starts a broker with topics `mine` and `hidden`, whose clients are super users.
 async fn start() -> TestBroker {
     let small = ("transaction.state.log.num.partitions", "1");
     let broker = TestBroker::start(&[AUTHORIZER, SUPER_USER, small]).await;
@@ -34,7 +35,7 @@ async fn start() -> TestBroker {
     broker
 }
 
-/// From now on clients have these rights alone.
+/// Restricts clients to `acls`.
 async fn restrict(broker: &mut TestBroker, acls: &[Acl]) {
     admin(broker.port()).create_acls(acls).await.unwrap();
     broker.set("super.users", "");

@@ -1,4 +1,4 @@
-//! Three brokers lose nothing that was acknowledged, whoever stops or is killed.
+//! Acknowledged records survive stopping or killing any of three brokers.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -11,7 +11,7 @@ use client::{
 use crate::support::own_addresses;
 use crate::three::Cluster;
 
-/// Nothing here takes so long, unless it hangs.
+/// Timeout that only a hung test reaches.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 pub(crate) async fn create(client: &Client, topic: &str, partitions: i32) {
@@ -34,7 +34,7 @@ pub(crate) async fn write(producer: &Producer, topic: &'static str, range: std::
     }
 }
 
-/// All values of a topic, read to where the partitions end.
+/// Reads all values of a topic up to the end offsets.
 pub(crate) async fn read_all(
     client: &Client,
     topic: &'static str,
@@ -58,7 +58,6 @@ pub(crate) async fn read_all(
     values
 }
 
-/// Waits until every partition of a topic has all its replicas in sync.
 pub(crate) async fn in_sync(client: &Client, topic: &str) {
     let begun = Instant::now();
     loop {
@@ -72,7 +71,7 @@ pub(crate) async fn in_sync(client: &Client, topic: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn producer_ids_of_all_brokers_differ() {
+async fn producer_ids_are_unique_across_brokers() {
     let cluster = Cluster::start(3).await;
     let mut ids = BTreeSet::new();
     for addr in &cluster.addrs {
@@ -85,7 +84,7 @@ async fn producer_ids_of_all_brokers_differ() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn acknowledged_records_outlive_every_broker_in_turn() {
+async fn acknowledged_records_survive_loss_of_each_broker() {
     let mut cluster = Cluster::start(3).await;
     let client = cluster.client();
     create(&client, "t", 3).await;
@@ -108,10 +107,10 @@ async fn acknowledged_records_outlive_every_broker_in_turn() {
     cluster.end().await;
 }
 
-/// After an outage all machines have other addresses. The others are told where broker 0 is, and it is told of nobody: it knows them from
-/// what they say themselves.
+/// All addresses change after an outage. The others are given broker 0's address, and it learns
+/// theirs from their requests.
 #[tokio::test(flavor = "multi_thread")]
-async fn voters_that_have_all_moved_find_each_other() {
+async fn voters_reconnect_after_all_addresses_change() {
     let mut cluster = Cluster::start(3).await;
     create(&cluster.client(), "before", 1).await;
     for id in 0..3 {
@@ -131,7 +130,7 @@ async fn voters_that_have_all_moved_find_each_other() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn all_at_once_lose_nothing() {
+async fn simultaneous_outage_loses_no_records() {
     let mut cluster = Cluster::start(3).await;
     let client = cluster.client();
     create(&client, "t", 3).await;
@@ -152,14 +151,14 @@ async fn all_at_once_lose_nothing() {
     cluster.end().await;
 }
 
-/// What the checkpoints say of the first topic must not be taken for records that the second one has lost, by all replicas at once.
+/// The old topic's checkpoints must not make every replica of the new one report lost records.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_topic_can_be_made_anew_after_it_was_deleted_and_all_were_killed() {
+async fn recreates_deleted_topic_after_all_brokers_are_killed() {
     let mut cluster = Cluster::start(3).await;
     let client = cluster.client();
     create(&client, "t", 1).await;
     write(&producer(&client), "t", 0..10).await;
-    // With this every replica writes its checkpoints.
+    // Forces every replica to write its checkpoints.
     let partition = TopicPartition::new("t", 0);
     let deleted = client.admin().delete_records(&[(partition, 5)]).await.unwrap();
     assert_eq!(*deleted[0].1.as_ref().unwrap(), 5);

@@ -1,4 +1,4 @@
-//! What clients, replicas and operators are told by a cluster, message by message.
+//! Protocol-level tests of a cluster's responses to clients, replicas and operators.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -30,7 +30,7 @@ pub(crate) async fn connect(cluster: &Cluster, id: usize) -> Conn {
     Conn::to(cluster.addrs[id]).await
 }
 
-/// A topic that all brokers know.
+/// Creates a topic and waits until all brokers know it.
 pub(crate) async fn topic(cluster: &Cluster) -> Topic {
     let client = cluster.client();
     create(&client, "t", 1).await;
@@ -123,13 +123,13 @@ async fn consumers_read_in_their_rack() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_asks_the_wrong_broker_is_told_the_right_one() {
+async fn non_leader_redirects_to_current_leader() {
     let cluster = Cluster::start(3).await;
     let topic = topic(&cluster).await;
     let wrong = (topic.leader + 1) % 3;
     let mut request = FetchRequest { max_wait_ms: 0, ..fetch_of(&topic, 0) };
     request.topics[0].partitions[0].current_leader_epoch = topic.leader_epoch;
-    // Only a client that speaks to what it takes for the leader (no rack) is sent on.
+    // Only a client that expects the leader (no rack) is redirected.
     let (response, data) = fetch(&cluster, wrong, &request).await;
     if ErrorCode(data.error_code) != ErrorCode::NONE {
         assert_eq!(ErrorCode(data.error_code), ErrorCode::NOT_LEADER_OR_FOLLOWER);
@@ -143,7 +143,7 @@ async fn who_asks_the_wrong_broker_is_told_the_right_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn any_broker_answers_what_only_the_controller_knows() {
+async fn any_broker_serves_controller_requests() {
     let cluster = Cluster::start(3).await;
     let topic = topic(&cluster).await;
     let mut leaders = Vec::new();
@@ -185,7 +185,7 @@ async fn any_broker_answers_what_only_the_controller_knows() {
     cluster.end().await;
 }
 
-/// Status and body of a request to an admin port.
+/// Sends a request to an admin port and returns the status and body.
 pub(crate) async fn http(addr: SocketAddr, method: &str, path: &str) -> (u16, String) {
     let mut stream = TcpStream::connect(addr).await.unwrap();
     let request = format!("{method} {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
@@ -197,7 +197,7 @@ pub(crate) async fn http(addr: SocketAddr, method: &str, path: &str) -> (u16, St
     (status, body)
 }
 
-/// Asks each broker until the active controller has answered.
+/// Tries each broker until the active controller responds.
 pub(crate) async fn ask(cluster: &Cluster, method: &str, path: &str) -> (u16, String) {
     let begun = Instant::now();
     loop {
@@ -212,7 +212,7 @@ pub(crate) async fn ask(cluster: &Cluster, method: &str, path: &str) -> (u16, St
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn operators_are_told_what_may_stop() {
+async fn reports_which_brokers_are_safe_to_stop() {
     let mut cluster = Cluster::start(3).await;
     topic(&cluster).await;
     let (status, body) = ask(&cluster, "GET", "/safety/restart?brokers=0").await;
@@ -231,7 +231,7 @@ async fn operators_are_told_what_may_stop() {
     assert!(body.contains("add brokers"), "{body}");
     let (_, body) = ask(&cluster, "GET", "/safety/spread").await;
     assert!(body.contains(r#""moves":0"#) && body.contains(r#""partitions":[]"#), "{body}");
-    // All brokers have told their traffic, and nothing is measured yet.
+    // All brokers have reported traffic, but there are no measurements yet.
     assert!(body.contains("have not been measured for long enough"), "{body}");
     let (_, body) = ask(&cluster, "GET", "/safety/quorum").await;
     assert_eq!(body.matches("directoryId").count(), 3, "{body}");
@@ -248,7 +248,7 @@ async fn operators_are_told_what_may_stop() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn moves_are_limited_and_freed_again() {
+async fn reassignment_throttle_is_set_and_cleared() {
     let cluster = Cluster::start(3).await;
     let shows = async |expected: &str| {
         let (status, body) = ask(&cluster, "GET", "/safety/bandwidth").await;
@@ -270,7 +270,7 @@ async fn moves_are_limited_and_freed_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_topic_gets_fewer_and_more_replicas() {
+async fn decreases_and_increases_replication_factor() {
     let cluster = Cluster::start(3).await;
     topic(&cluster).await;
     let replicas = async |wanted: usize| {
@@ -291,7 +291,7 @@ async fn a_topic_gets_fewer_and_more_replicas() {
             }],
             ..Default::default()
         };
-        // The active controller has answered; the broker that is asked now learns of it a moment later.
+        // This broker may lag briefly behind the active controller.
         loop {
             let answer = connect(&cluster, 0).await.call(&request, 0).await;
             let counts = answer.topics[0].partitions.iter();
@@ -310,7 +310,7 @@ async fn a_topic_gets_fewer_and_more_replicas() {
     let (status, body) = ask(&cluster, "POST", "/safety/resize?topic=t&replicas=1").await;
     assert_eq!(status, 409, "{body}");
     assert!(body.contains("min.insync.replicas=2"), "{body}");
-    // A topic that has no more is as asked.
+    // A topic that already has that replica count is accepted.
     crate::offsets_topic::create(&mut connect(&cluster, 0).await, "alone", 1).await;
     let (status, body) = ask(&cluster, "POST", "/safety/resize?topic=alone&replicas=1").await;
     assert!(status == 200 && body.contains(r#""left":0"#), "{body}");
@@ -325,7 +325,7 @@ async fn a_topic_gets_fewer_and_more_replicas() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_version_of_the_administrative_apis_is_answered() {
+async fn serves_every_admin_api_version() {
     use protocol::Message;
     use protocol::messages::alter_partition_reassignments_request::{
         ReassignablePartition, ReassignableTopic,
@@ -376,7 +376,7 @@ async fn every_version_of_the_administrative_apis_is_answered() {
     cluster.end().await;
 }
 
-/// Voters of the quorum: id and folder; and the leader.
+/// Returns each voter's node and directory id, and the leader.
 pub(crate) async fn quorum(cluster: &Cluster, through: usize) -> (Vec<(i32, Uuid)>, i32) {
     use protocol::messages::describe_quorum_request::{PartitionData, TopicData};
     let partitions = vec![PartitionData { partition_index: 0 }];
@@ -390,7 +390,7 @@ pub(crate) async fn quorum(cluster: &Cluster, through: usize) -> (Vec<(i32, Uuid
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn voters_come_and_go_and_who_restarts_finds_those_that_are_left() {
+async fn restarted_node_finds_quorum_after_voter_changes() {
     use protocol::messages::{AddRaftVoterRequest, RemoveRaftVoterRequest};
     let mut cluster = Cluster::start(5).await;
     let topic = topic(&cluster).await;
@@ -425,7 +425,7 @@ async fn voters_come_and_go_and_who_restarts_finds_those_that_are_left() {
             assert!(begun.elapsed() < SOON, "voter {remove}: {:?}", ErrorCode(code));
         }
     }
-    // Of those that every configuration names, only 2 is left, and it leads nothing that could be asked.
+    // Node 2 is the only configured voter left, and it is not the leader.
     cluster.stop(0).await;
     cluster.stop(1).await;
     for id in [2, 3, 4] {

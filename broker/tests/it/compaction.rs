@@ -9,7 +9,7 @@ use crate::wire::*;
 const RECORDS: usize = 400;
 const KEYS: usize = 5;
 
-/// Each key with the number in its newest value, and how many records there are.
+/// Returns the number in each key's latest value, and the record count.
 async fn read(conn: &mut Conn) -> (BTreeMap<String, usize>, usize) {
     let (mut newest, mut count, mut offset) = (BTreeMap::new(), 0, 0);
     while offset < RECORDS as i64 {
@@ -31,7 +31,7 @@ async fn read(conn: &mut Conn) -> (BTreeMap<String, usize>, usize) {
 }
 
 #[tokio::test]
-async fn of_a_compacted_topic_the_newest_record_of_each_key_stays() {
+async fn compacted_topic_retains_latest_record_per_key() {
     let dir = tempfile::tempdir().unwrap();
     let config = || config(dir.path()).with("log.cleaner.backoff.ms", "10");
     let broker = Broker::start(config()).await.unwrap();
@@ -46,7 +46,7 @@ async fn of_a_compacted_topic_the_newest_record_of_each_key_stays() {
         assert_eq!(conn.produce(TOPIC, batch.build().unwrap()).await.error_code, 0);
     }
     let expected = (0..KEYS).map(|key| (key.to_string(), RECORDS - KEYS + key)).collect();
-    // All but those in the segment that is written to.
+    // The active segment is not compacted.
     let compacted = async {
         loop {
             let (newest, count) = read(&mut conn).await;

@@ -1,4 +1,4 @@
-//! Configs that are set to something else than their defaults, and what the broker does then.
+//! Effects of non-default broker configs.
 
 use std::time::Duration;
 
@@ -17,10 +17,9 @@ use crate::wire;
 
 const BROKER: i8 = 4;
 const SET: i8 = 0;
-/// How often a test looks again for what happens soon.
 const TRIES: usize = 600;
 
-/// A new connection, if the broker serves it.
+/// Opens a connection and returns it if the broker accepts it.
 async fn served(broker: &TestBroker) -> Option<TcpStream> {
     let mut stream = TcpStream::connect(("127.0.0.1", broker.port())).await.ok()?;
     let request = frame::encode_request(1, None, 0, &ApiVersionsRequest::default()).unwrap();
@@ -31,7 +30,7 @@ async fn served(broker: &TestBroker) -> Option<TcpStream> {
     Some(stream)
 }
 
-/// The same, once there is room.
+/// Retries until the broker accepts a connection.
 async fn served_soon(broker: &TestBroker) -> TcpStream {
     for _ in 0..TRIES {
         if let Some(stream) = served(broker).await {
@@ -43,7 +42,7 @@ async fn served_soon(broker: &TestBroker) -> TcpStream {
 }
 
 #[tokio::test]
-async fn an_address_has_as_many_connections_as_it_may() {
+async fn limits_connections_per_ip() {
     let broker = TestBroker::start(&[("max.connections.per.ip", "2")]).await;
     let mut conn = broker.connect().await;
     let second = served(&broker).await.expect("two are allowed");
@@ -63,7 +62,7 @@ async fn an_address_has_as_many_connections_as_it_may() {
     assert!(message.contains("blocks all connections"), "{message}");
 }
 
-/// A batch of one record with so many bytes of text, as it arrives from the topic.
+/// Produces `text` as one record and returns the fetched batch.
 async fn through(conn: &mut wire::Conn, topic: &str, text: &str) -> Bytes {
     let mut batch = BatchBuilder::new(Compression::None);
     batch.append(1, None, Some(text.as_bytes()), &[]).unwrap();
@@ -72,7 +71,7 @@ async fn through(conn: &mut wire::Conn, topic: &str, text: &str) -> Bytes {
 }
 
 #[tokio::test]
-async fn a_topic_is_compressed_at_its_level() {
+async fn applies_topic_compression_level() {
     let dir = tempfile::tempdir().unwrap();
     let handle = wire::start(dir.path()).await;
     let mut conn = wire::Conn::to(handle.addr()).await;
@@ -92,7 +91,7 @@ async fn a_topic_is_compressed_at_its_level() {
 }
 
 #[tokio::test]
-async fn a_response_is_as_long_as_the_broker_allows() {
+async fn limits_response_size() {
     let dir = tempfile::tempdir().unwrap();
     let config = wire::config(dir.path()).with("fetch.max.bytes", "1024");
     let handle = broker::Broker::start(config).await.unwrap();
@@ -107,7 +106,7 @@ async fn a_response_is_as_long_as_the_broker_allows() {
 }
 
 #[tokio::test]
-async fn offsets_are_compressed_and_found_again() {
+async fn compressed_offsets_are_reloaded() {
     let properties =
         [("offsets.topic.compression.codec", "4"), ("offsets.topic.num.partitions", "1")];
     let mut broker = TestBroker::start(&properties).await;
@@ -126,7 +125,7 @@ async fn offsets_are_compressed_and_found_again() {
 }
 
 #[tokio::test]
-async fn answers_hold_as_many_partitions_as_the_broker_allows() {
+async fn limits_partitions_per_response() {
     let broker = TestBroker::start(&[("max.request.partition.size.limit", "2")]).await;
     broker.create(&[("t", 3)]).await;
     let mut conn = broker.connect().await;

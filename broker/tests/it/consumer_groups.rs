@@ -22,15 +22,15 @@ use crate::support::{Conn, TestBroker};
 pub(crate) const GROUP: &str = "g";
 /// `ConfigResource.Type.GROUP`.
 const GROUP_RESOURCE: i8 = 32;
-/// Newest versions of OffsetCommit and OffsetFetch that name topics by their names.
+/// Last version of OffsetCommit and OffsetFetch that identifies topics by name.
 const BY_NAME: i16 = 9;
 
-/// A broker whose groups make a new assignment with every change.
+/// Starts a broker that recomputes assignments on every change.
 async fn start() -> TestBroker {
     TestBroker::start(&[("group.consumer.assignment.interval.ms", "0")]).await
 }
 
-/// A consumer with the new protocol, which does what it is told.
+/// A consumer-protocol member that accepts every assignment.
 pub(crate) struct Member {
     conn: Conn,
     id: Str,
@@ -56,7 +56,7 @@ impl Member {
         member
     }
 
-    /// Why a new member is refused.
+    /// Returns the error with which a new member is rejected.
     pub(crate) async fn refusal(broker: &TestBroker, topics: &[&str]) -> ErrorCode {
         let mut member = Self::new(broker, "refused").await;
         let topics = topics.iter().map(|topic| Str::copy(topic)).collect();
@@ -105,7 +105,7 @@ impl Member {
         answer
     }
 
-    /// Says what it has, as a consumer does that has just taken over a new assignment.
+    /// Sends a heartbeat that acknowledges the current assignment.
     pub(crate) async fn beat(&mut self) -> ConsumerGroupHeartbeatResponse {
         let owned = Some(self.owned.clone());
         let request = ConsumerGroupHeartbeatRequest { topic_partitions: owned, ..self.request() };
@@ -122,7 +122,7 @@ impl Member {
     }
 }
 
-/// Heartbeats until the members have so many partitions.
+/// Heartbeats until the members own `counts` partitions.
 async fn until(members: &mut [&mut Member], counts: &[usize]) {
     while members.iter().map(|member| member.count()).ne(counts.iter().copied()) {
         for member in &mut *members {
@@ -244,7 +244,7 @@ async fn new_partitions_and_topics_are_assigned() {
 }
 
 #[tokio::test]
-async fn without_the_feature_the_protocol_is_refused() {
+async fn rejects_protocol_when_feature_is_disabled() {
     let broker = start().await;
     broker.create(&[("t", 1)]).await;
     let mut conn = find(&broker, GROUP).await;
@@ -265,7 +265,7 @@ async fn without_the_feature_the_protocol_is_refused() {
 }
 
 #[tokio::test]
-async fn groups_have_configs_of_their_own() {
+async fn supports_per_group_configs() {
     const SESSION: &str = "consumer.session.timeout.ms";
     const HEARTBEAT: &str = "consumer.heartbeat.interval.ms";
     let properties = [("group.consumer.min.heartbeat.interval.ms", "10")];

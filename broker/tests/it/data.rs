@@ -35,7 +35,7 @@ async fn pipelined_requests_are_answered_in_order() {
 }
 
 #[tokio::test]
-async fn large_reads_leave_the_log_file_whole() {
+async fn large_reads_from_log_file_are_complete() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
@@ -64,7 +64,7 @@ async fn the_first_batch_is_returned_even_above_the_limits() {
 }
 
 #[tokio::test]
-async fn log_append_time_is_the_brokers() {
+async fn log_append_time_uses_broker_clock() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
@@ -90,7 +90,7 @@ async fn the_topics_compression_is_applied() {
 }
 
 #[tokio::test]
-async fn batches_that_may_not_be_are_refused_each_for_its_reason() {
+async fn rejects_invalid_batches_with_specific_errors() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
@@ -139,7 +139,7 @@ async fn deleted_records_stay_deleted() {
 }
 
 #[tokio::test]
-async fn leader_epochs_have_ends() {
+async fn returns_leader_epoch_end_offsets() {
     let dir = tempfile::tempdir().unwrap();
     let mut epochs = Vec::new();
     for round in 0..2 {
@@ -167,7 +167,7 @@ async fn leader_epochs_have_ends() {
 }
 
 #[tokio::test]
-async fn flushing_before_the_answer_can_be_turned_off() {
+async fn flush_before_ack_can_be_disabled() {
     let dir = tempfile::tempdir().unwrap();
     let config = config(dir.path()).with("log.flush.before.ack", "false");
     let broker = Broker::start(config).await.unwrap();
@@ -176,6 +176,6 @@ async fn flushing_before_the_answer_can_be_turned_off() {
     for acks in [1, -1] {
         conn.call(9, &produce_request(TOPIC, acks, batch(&["a"]))).await;
     }
-    // Nothing waits for the disk: what is answered is committed.
+    // Without the flush, acknowledged records are committed immediately.
     assert_eq!(conn.values(TOPIC, 0).await, ["a", "a"]);
 }

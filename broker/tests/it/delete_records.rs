@@ -1,4 +1,4 @@
-//! DeleteRecords waits for the followers, and for no others.
+//! DeleteRecords waits only for live followers.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::cluster::create;
 use crate::support::Conn;
 use crate::three::Cluster;
 
-/// Who leads, as a broker knows; asked until it does.
+/// Polls broker `through` until it reports a leader.
 async fn leader(cluster: &Cluster, through: usize) -> usize {
     let request = MetadataRequest { topics: None, ..Default::default() };
     loop {
@@ -23,7 +23,7 @@ async fn leader(cluster: &Cluster, through: usize) -> usize {
     }
 }
 
-/// Code and low watermark.
+/// Returns the error code and low watermark.
 async fn delete(
     cluster: &Cluster,
     broker: usize,
@@ -38,7 +38,7 @@ async fn delete(
     (ErrorCode(partition.error_code), partition.low_watermark)
 }
 
-/// Where the log starts, as the leader says.
+/// Returns the leader's log start offset.
 async fn start(cluster: &Cluster, broker: usize) -> i64 {
     use protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
     let partition =
@@ -50,7 +50,7 @@ async fn start(cluster: &Cluster, broker: usize) -> i64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_answered_as_deleted_is_gone_whoever_leads_next() {
+async fn acknowledged_deletion_survives_leader_change() {
     let mut cluster = Cluster::start(3).await;
     create(&cluster.client(), "t", 1).await;
     let first = leader(&cluster, 0).await;
@@ -59,7 +59,7 @@ async fn what_is_answered_as_deleted_is_gone_whoever_leads_next() {
         assert_eq!(code, ErrorCode::NONE);
     }
     assert_eq!(delete(&cluster, first, 4, 30_000).await, (ErrorCode::NONE, 4));
-    // At once, so that nobody learns of it any more.
+    // Kill immediately so that the deletion cannot propagate further.
     cluster.kill(first).await;
     let other = (first + 1) % 3;
     let next = loop {
@@ -69,7 +69,7 @@ async fn what_is_answered_as_deleted_is_gone_whoever_leads_next() {
         }
     };
     assert_eq!(start(&cluster, next).await, 4);
-    // The dead one is not waited for.
+    // The request does not wait for the dead broker.
     assert_eq!(delete(&cluster, next, 7, 30_000).await, (ErrorCode::NONE, 7));
     cluster.come_back(first).await;
     cluster.end().await;

@@ -1,4 +1,4 @@
-//! What the requests that describe groups have in common.
+//! Behaviour shared by the APIs that describe groups.
 
 use protocol::Str;
 use protocol::messages::{
@@ -9,7 +9,7 @@ use crate::groups::find;
 use crate::support::TestBroker;
 
 #[tokio::test]
-async fn a_group_that_is_named_many_times_is_described_once() {
+async fn describes_duplicate_group_once() {
     let broker = TestBroker::start(&[]).await;
     let mut conn = find(&broker, "b").await;
     let ids = || ["b", "a", "b", "b", "c", "a"].map(Str::from).to_vec();

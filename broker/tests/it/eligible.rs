@@ -1,4 +1,4 @@
-//! Who may lead when the in-sync replicas are gone: nobody who lacks an acknowledged record.
+//! Eligible leader replicas: a replica that lacks acknowledged records is never elected.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -29,7 +29,7 @@ const LATEST: i64 = -1;
 /// Leader, in-sync replicas, eligible replicas.
 type Roles = (i32, Vec<i32>, Vec<i32>);
 
-/// 0 is the only controller, and hosts nothing here; 1 and 2 are brokers alone.
+/// Node 0 is the only controller and hosts no replicas. Nodes 1 and 2 are broker-only.
 struct Cluster {
     dir: TempDir,
     addrs: Vec<SocketAddr>,
@@ -51,7 +51,7 @@ impl Cluster {
     }
 
     async fn up(&mut self, id: usize) {
-        // The controller's file has another minimum than the others'.
+        // The controller's static minimum ISR differs from the brokers'.
         let (role, minimum) = if id == 0 { ("controller,broker", "2") } else { ("broker", "1") };
         let mut config = BrokerConfig::local(self.folder(id))
             .with("process.roles", role)
@@ -88,7 +88,7 @@ impl Cluster {
         assert_eq!(ErrorCode(answer.topics[0].error_code), ErrorCode::NONE);
     }
 
-    /// As node `id` knows them.
+    /// Returns the roles as seen by node `id`.
     async fn roles(&self, id: usize) -> Roles {
         let request = DescribeTopicPartitionsRequest {
             topics: vec![TopicRequest { name: "t".into() }],
@@ -104,7 +104,6 @@ impl Cluster {
         (partition.leader_id, partition.isr_nodes, eligible)
     }
 
-    /// Waits until all nodes that run know these roles.
     async fn until(&self, wanted: Roles) {
         let begun = Instant::now();
         for id in (0..3).filter(|id| self.nodes[*id].is_some()) {
@@ -119,7 +118,7 @@ impl Cluster {
         }
     }
 
-    /// What 1, which leads, answers to one record, once its metadata has arrived there.
+    /// Produces one record to leader 1 once it has the metadata, and returns the error code.
     async fn produce(&self, topic: &str) -> ErrorCode {
         let begun = Instant::now();
         loop {
@@ -138,7 +137,7 @@ impl Cluster {
         }
     }
 
-    /// 1 has everything and comes last: nobody has taken its place, and all records are there.
+    /// Starts node 1, which has all records, last. Asserts that it leads and nothing is lost.
     async fn all_are_there(&mut self) {
         assert_eq!(self.roles(0).await, (-1, vec![], vec![1]));
         self.up(1).await;
@@ -150,7 +149,7 @@ impl Cluster {
         assert_eq!(answer.topics[0].partitions[0].offset, RECORDS);
     }
 
-    /// Waits until the checkpoint files of both say that the records of `t` are on the disk.
+    /// Waits until both brokers' checkpoints show the records of `t` as durable.
     async fn until_checkpointed(&self) {
         let begun = Instant::now();
         for id in [1, 2] {
@@ -177,21 +176,21 @@ fn copy(from: &Path, to: &Path) {
         if entry.file_type().unwrap().is_dir() {
             copy(&entry.path(), &target);
         } else if let Err(error) = std::fs::copy(entry.path(), target) {
-            // The broker runs, and replaces files.
+            // The running broker may be replacing files.
             assert_eq!(error.kind(), std::io::ErrorKind::NotFound);
         }
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn records_acknowledged_after_the_minimum_was_lowered_outlive_their_leader() {
+async fn records_acked_after_lowering_min_isr_survive_leader_loss() {
     let mut cluster = Cluster::start().await;
     cluster.create("t", &[1, 2]).await;
     cluster.kill(2).await;
     cluster.until((1, vec![1], vec![2])).await;
-    // 1 alone would be enough by its own file, but 2 could be elected.
+    // Node 1 alone meets its static minimum, but node 2 is still electable.
     assert_eq!(cluster.produce("t").await, ErrorCode::NOT_ENOUGH_REPLICAS);
-    // Fewer replicas than the minimum are enough.
+    // A replication factor below the minimum still allows writes.
     cluster.create("alone", &[1]).await;
     assert_eq!(cluster.produce("alone").await, ErrorCode::NONE);
 
@@ -219,7 +218,7 @@ async fn records_acknowledged_after_the_minimum_was_lowered_outlive_their_leader
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_broker_that_was_unregistered_does_not_lead_with_an_empty_disk() {
+async fn unregistered_broker_does_not_lead_with_empty_disk() {
     let mut cluster = Cluster::start().await;
     cluster.create("t", &[1, 2]).await;
     cluster.acknowledge_all().await;
@@ -240,7 +239,7 @@ async fn a_broker_that_was_unregistered_does_not_lead_with_an_empty_disk() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_copy_of_a_running_brokers_folder_does_not_lead() {
+async fn copy_of_live_data_directory_does_not_lead() {
     let mut cluster = Cluster::start().await;
     cluster.create("t", &[1, 2]).await;
     cluster.until((1, vec![1, 2], vec![])).await;
@@ -260,7 +259,7 @@ async fn a_copy_of_a_running_brokers_folder_does_not_lead() {
 
 /// Its followers would truncate to nothing.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_replica_whose_folder_was_removed_does_not_lead() {
+async fn replica_with_removed_directory_does_not_lead() {
     let mut cluster = Cluster::start().await;
     cluster.create("t", &[1, 2]).await;
     cluster.acknowledge_all().await;
@@ -277,7 +276,7 @@ async fn a_replica_whose_folder_was_removed_does_not_lead() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_leader_that_cannot_open_its_log_hands_over() {
+async fn leader_resigns_when_log_fails_to_open() {
     let mut cluster = Cluster::start().await;
     cluster.create("t", &[1, 2]).await;
     cluster.acknowledge_all().await;
@@ -292,7 +291,7 @@ async fn a_leader_that_cannot_open_its_log_hands_over() {
     bytes[16] ^= 1;
     std::fs::write(&log, bytes).unwrap();
     cluster.up(2).await;
-    // What it has may be repaired, so it stays until there is another.
+    // Its log may be repairable, so it stays eligible until there is another replica.
     cluster.until((2, vec![2], vec![1])).await;
     cluster.up(1).await;
     cluster.until((1, vec![1], vec![])).await;

@@ -6,7 +6,7 @@ use tokio_util::sync::CancellationToken;
 use crate::wire::*;
 
 #[tokio::test]
-async fn a_bad_frame_costs_its_own_connection_only() {
+async fn bad_frame_closes_only_its_connection() {
     let dir = tempfile::tempdir().unwrap();
     let config = config(dir.path()).with("socket.request.max.bytes", "100000");
     let broker = Broker::start(config).await.unwrap();
@@ -29,7 +29,7 @@ async fn a_bad_frame_costs_its_own_connection_only() {
         assert!(bad.frame().await.is_none(), "{frame:?} is not answered");
         good.call(0, &ApiVersionsRequest::default()).await;
     }
-    // The start of a frame and nothing more: the others do not wait for it.
+    // A partial frame must not block other connections.
     let mut slow = Conn::to(broker.addr()).await;
     slow.write(b"\0\0\x10\0\0\x03").await;
     assert_eq!(good.produce(TOPIC, batch(&["a"])).await.error_code, 0);
@@ -56,7 +56,7 @@ async fn random_bytes_never_stop_the_broker() {
 }
 
 #[tokio::test]
-async fn acks_0_is_never_answered_and_its_failure_closes() {
+async fn acks_0_has_no_response_and_disconnects_on_error() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
@@ -74,7 +74,7 @@ async fn acks_0_is_never_answered_and_its_failure_closes() {
 }
 
 #[tokio::test]
-async fn what_stops_a_start_says_what_to_do() {
+async fn startup_errors_are_actionable() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let other = tempfile::tempdir().unwrap();
@@ -94,7 +94,7 @@ async fn what_stops_a_start_says_what_to_do() {
 }
 
 #[tokio::test]
-async fn a_broker_that_is_stopped_does_not_wait_for_its_folder() {
+async fn shutdown_interrupts_wait_for_directory_lock() {
     let dir = tempfile::tempdir().unwrap();
     let _other = start(dir.path()).await;
     let stop = CancellationToken::new();

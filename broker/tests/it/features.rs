@@ -1,4 +1,4 @@
-//! Levels of features, as an operator raises them after an upgrade.
+//! Raising feature levels after an upgrade.
 
 use protocol::messages::UpdateFeaturesRequest;
 use protocol::messages::update_features_request::FeatureUpdateKey;
@@ -7,7 +7,7 @@ use quorum::features::{SUPPORTED, supported};
 use crate::cluster_protocol::{ask, connect};
 use crate::three::Cluster;
 
-/// A downgrade that loses nothing.
+/// A lossless downgrade.
 const SAFE_DOWNGRADE: i8 = 2;
 
 #[tokio::test(flavor = "multi_thread")]

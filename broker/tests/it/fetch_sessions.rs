@@ -1,4 +1,4 @@
-//! What a leader takes from its followers' fetches, in whatever order they arrive.
+//! Leader handling of follower fetches that arrive in any order.
 
 use std::time::Instant;
 
@@ -10,11 +10,11 @@ use protocol::messages::{CreateTopicsRequest, FetchRequest, FetchResponse, Metad
 use crate::cluster_protocol::{SOON, Topic, connect, fetch, fetch_of, topic};
 use crate::three::Cluster;
 
-/// Not a session's.
+/// Epoch of a sessionless fetch.
 const NO_SESSION: i32 = -1;
 const LONG_MS: i32 = 120_000;
 
-/// A cluster with one record that all have, and a follower of its topic.
+/// Returns a cluster with one fully replicated record, its topic and a follower.
 async fn replicated() -> (Cluster, Topic, usize) {
     let cluster = Cluster::start(3).await;
     let topic = topic(&cluster).await;
@@ -25,13 +25,14 @@ async fn replicated() -> (Cluster, Topic, usize) {
     (cluster, topic, follower)
 }
 
-/// A fetch from offset 0 as this follower would send it.
+/// Builds a fetch from offset 0 on behalf of `follower`.
 fn fetch_as(follower: usize, topic: &Topic, session_epoch: i32) -> FetchRequest {
     let replica_state = ReplicaState { replica_id: follower as i32, replica_epoch: -1 };
     FetchRequest { replica_state, session_epoch, max_wait_ms: 0, ..fetch_of(topic, 0) }
 }
 
-/// Whether the leader knows that a follower in sync has the record: it sends consumers there that want the next one.
+/// Returns whether the leader knows that an in-sync follower has the record, judging by whether it
+/// redirects consumers there.
 async fn is_known_to_hold(cluster: &Cluster, topic: &Topic, follower: usize) -> bool {
     let rack_id = format!("rack-{follower}").into();
     let request = FetchRequest { rack_id, max_wait_ms: 0, ..fetch_of(topic, 1) };
@@ -47,9 +48,9 @@ async fn until(cluster: &Cluster, topic: &Topic, follower: usize, holds: bool) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_fetch_that_was_overtaken_says_nothing_of_its_follower() {
+async fn stale_fetch_does_not_update_follower_state() {
     let (cluster, topic, follower) = replicated().await;
-    // Dropped before the record came, and handled after it.
+    // A fetch abandoned before the append and handled after it.
     let (response, data) = fetch(&cluster, topic.leader, &fetch_as(follower, &topic, 0)).await;
     assert!(response.session_id > 0 && !data.records.is_empty());
     assert!(is_known_to_hold(&cluster, &topic, follower).await);
@@ -57,7 +58,7 @@ async fn a_fetch_that_was_overtaken_says_nothing_of_its_follower() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_session_says_where_its_follower_is_once_it_goes_on_and_ends_with_the_next() {
+async fn session_tracks_follower_from_second_fetch_until_replaced() {
     let (cluster, topic, follower) = replicated().await;
     let begin = fetch_as(follower, &topic, 0);
     let session_id = fetch(&cluster, topic.leader, &begin).await.0.session_id;
@@ -110,7 +111,7 @@ fn with_records(response: &FetchResponse) -> Vec<i32> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_partition_without_room_in_a_response_is_first_in_the_next() {
+async fn partition_omitted_from_full_response_comes_first_in_next() {
     let cluster = Cluster::start(3).await;
     two_partitions(&cluster).await;
     let mut conn = connect(&cluster, 0).await;
@@ -134,7 +135,7 @@ async fn a_partition_without_room_in_a_response_is_first_in_the_next() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_follower_that_has_left_the_isr_for_a_late_fetch_comes_back() {
+async fn follower_rejoins_isr_after_late_fetch() {
     let (cluster, topic, follower) = replicated().await;
     fetch(&cluster, topic.leader, &fetch_as(follower, &topic, NO_SESSION)).await;
     assert!(!is_known_to_hold(&cluster, &topic, follower).await);

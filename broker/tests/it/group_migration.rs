@@ -1,4 +1,4 @@
-//! Groups that change their protocol while their members read: KIP-848 wants it in both directions.
+//! Online migration between group protocols, in both directions as KIP-848 requires.
 
 use bytes::Bytes;
 use protocol::messages::consumer_protocol_assignment::TopicPartition;
@@ -15,7 +15,7 @@ use crate::support::{Conn, TestBroker};
 const TOPIC: &str = "t";
 const PARTITIONS: i32 = 4;
 
-/// A consumer with the classic protocol. When it leads the group it takes all partitions.
+/// A classic-protocol consumer. As group leader it assigns all partitions to itself.
 struct Classic {
     conn: Conn,
     id: Str,
@@ -30,7 +30,7 @@ impl Classic {
         Self { conn, id, generation: -1, owned: Vec::new() }
     }
 
-    /// Sends a heartbeat, and joins again when it is told to.
+    /// Sends a heartbeat and rejoins if required.
     async fn beat(&mut self) {
         let request = HeartbeatRequest {
             group_id: GROUP.into(),
@@ -92,13 +92,13 @@ fn partitions(assignment: Bytes) -> Vec<i32> {
 }
 
 #[tokio::test]
-async fn members_change_the_protocol_one_by_one_and_back() {
+async fn members_migrate_one_by_one_and_back() {
     change_and_back("bidirectional").await;
 }
 
-/// The group stays as it is then.
+/// The group keeps its protocol.
 #[tokio::test]
-async fn members_read_everything_though_their_group_may_not_change_back() {
+async fn members_consume_all_partitions_when_downgrade_is_disabled() {
     change_and_back("upgrade").await;
 }
 
@@ -131,7 +131,7 @@ async fn change_and_back(policy: &str) {
 }
 
 #[tokio::test]
-async fn a_policy_can_forbid_it() {
+async fn policy_can_disable_migration() {
     let disabled = [("group.consumer.migration.policy", "disabled")];
     let broker = TestBroker::start(&disabled).await;
     broker.create(&[(TOPIC, PARTITIONS)]).await;

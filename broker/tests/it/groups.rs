@@ -23,7 +23,7 @@ use protocol::{Encoder, ErrorCode, Message, Str};
 
 use crate::support::{Conn, TestBroker};
 
-/// Asks for the coordinator, which creates the topic for offsets, until its partition is loaded.
+/// Finds the coordinator, which creates the offsets topic, and waits for it to load.
 pub(crate) async fn find(broker: &TestBroker, group: &str) -> Conn {
     let mut conn = broker.connect().await;
     for version in FindCoordinatorRequest::VERSIONS {
@@ -46,7 +46,7 @@ pub(crate) async fn find(broker: &TestBroker, group: &str) -> Conn {
     conn
 }
 
-/// Asks a group's coordinator until it has loaded the group's partition.
+/// Waits until the coordinator has loaded the group's partition.
 pub(crate) async fn loaded(conn: &mut Conn, group: &str) {
     loop {
         let request = OffsetFetchRequest {
@@ -104,7 +104,7 @@ fn sync(group: &str, joined: &JoinGroupResponse, parts: &[(&Str, &str)]) -> Sync
     }
 }
 
-/// Joins (twice, since a new member must come back with its id) and syncs alone.
+/// Joins and syncs as the only member. A new member joins twice to obtain its id.
 pub(crate) async fn join_alone(conn: &mut Conn, group: &str, topics: &[&str]) -> JoinGroupResponse {
     let first = conn.call(&join(group, "", topics), 9).await;
     assert_eq!(ErrorCode(first.error_code), ErrorCode::MEMBER_ID_REQUIRED);
@@ -157,7 +157,7 @@ pub(crate) async fn commit_code(
     ErrorCode(response.topics[0].partitions[0].error_code)
 }
 
-/// Offset, metadata and leader epoch of partition 0.
+/// Returns the offset, metadata and leader epoch of partition 0.
 pub(crate) async fn fetched(conn: &mut Conn, group: &str, topic: &str) -> (i64, Option<Str>, i32) {
     let topics =
         Some(vec![OffsetFetchRequestTopic { name: Str::copy(topic), partition_indexes: vec![0] }]);
@@ -304,7 +304,7 @@ async fn offsets_are_committed_and_fetched_in_every_version() {
 }
 
 #[tokio::test]
-async fn commits_that_must_be_refused() {
+async fn rejects_invalid_commits() {
     let broker = TestBroker::start(&[("offset.metadata.max.bytes", "10")]).await;
     broker.create(&[("t", 1)]).await;
     let mut conn = find(&broker, "g").await;
@@ -451,7 +451,7 @@ async fn delete_offsets(conn: &mut Conn, group: &str) -> Vec<ErrorCode> {
 }
 
 #[tokio::test]
-async fn offsets_of_a_deleted_topic_are_forgotten() {
+async fn deleting_topic_removes_its_offsets() {
     use protocol::messages::DeleteTopicsRequest;
     let mut broker = TestBroker::start(&[]).await;
     broker.create(&[("t", 1)]).await;
@@ -467,7 +467,7 @@ async fn offsets_of_a_deleted_topic_are_forgotten() {
 }
 
 #[tokio::test]
-async fn a_member_that_falls_silent_is_taken_out() {
+async fn removes_member_after_session_timeout() {
     let broker = TestBroker::start(&[("group.min.session.timeout.ms", "50")]).await;
     let mut conn = find(&broker, "g").await;
     let request = JoinGroupRequest {
@@ -489,7 +489,7 @@ async fn a_member_that_falls_silent_is_taken_out() {
 }
 
 #[tokio::test]
-async fn groups_without_a_name_and_other_coordinators_are_refused() {
+async fn rejects_empty_group_id_and_other_coordinator_types() {
     let broker = TestBroker::start(&[]).await;
     let mut conn = find(&broker, "g").await;
     let joined = conn.call(&join("", "", &["t"]), 9).await;
@@ -508,7 +508,7 @@ fn join_static(group: &str, member: &str, instance: &str) -> JoinGroupRequest {
 }
 
 #[tokio::test]
-async fn a_static_member_keeps_its_place_over_restarts_of_itself_and_of_the_broker() {
+async fn static_membership_survives_member_and_broker_restarts() {
     let mut broker = TestBroker::start(&[]).await;
     let mut conn = find(&broker, "g").await;
     let first = conn.call(&join_static("g", "", "one"), 9).await;
@@ -550,9 +550,9 @@ async fn a_static_member_keeps_its_place_over_restarts_of_itself_and_of_the_brok
     assert_eq!(list(&mut conn, &[], &[]).await["g"], "Empty");
 }
 
-/// Members of two groups that come, commit and go at the same time, over many connections.
+/// Members of two groups join, commit and leave concurrently over many connections.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn many_members_come_and_go() {
+async fn handles_concurrent_member_churn() {
     const MEMBERS: usize = 8;
     const ROUNDS: i64 = 5;
     let broker = std::sync::Arc::new(TestBroker::start(&[]).await);
@@ -596,7 +596,7 @@ async fn many_members_come_and_go() {
     assert!(fetched(&mut conn, "g0", "t").await.0 < ROUNDS);
 }
 
-/// What a consumer does until it has an assignment.
+/// Rejoins until the member has an assignment.
 async fn join_until_stable(conn: &mut Conn, group: &str) -> JoinGroupResponse {
     let mut member = Str::EMPTY;
     loop {

@@ -18,7 +18,7 @@ pub(crate) async fn producer_id(conn: &mut Conn) -> i64 {
 }
 
 #[tokio::test]
-async fn a_retried_batch_is_appended_once_even_over_a_restart() {
+async fn deduplicates_retried_batch_across_restart() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
@@ -42,7 +42,7 @@ async fn a_retried_batch_is_appended_once_even_over_a_restart() {
 }
 
 #[tokio::test]
-async fn gaps_and_old_epochs_are_refused() {
+async fn rejects_sequence_gaps_and_stale_epochs() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;

@@ -1,4 +1,4 @@
-//! A cluster that began with one broker and has grown: the first one comes back with an empty disk.
+//! The first broker of a scaled-up cluster rejoins with an empty disk.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -23,7 +23,8 @@ use crate::support::{Conn, own_addresses};
 
 const SOON: Duration = Duration::from_secs(60);
 
-/// As an operator starts brokers: the first voter is named for ever, and the others are found by an address for all of them.
+/// Builds a config as the operator does: the initial voter stays listed, and the others are
+/// discovered through a shared address.
 fn config(dir: &TempDir, addrs: &[SocketAddr], id: usize) -> BrokerConfig {
     let mut config = BrokerConfig::local(dir.path())
         .with("controller.quorum.voters", &format!("0@{}", addrs[0]))
@@ -60,7 +61,7 @@ async fn until_done(what: &str, mut call: impl AsyncFnMut() -> i16, done: ErrorC
     }
 }
 
-/// Gives broker 1 the vote, and takes it from broker 0.
+/// Replaces voter 0 with voter 1.
 async fn hand_the_vote_over(addrs: &[SocketAddr]) {
     let before = quorum(addrs[0]).await;
     let all = before.current_voters.iter().chain(&before.observers);
@@ -82,7 +83,7 @@ async fn hand_the_vote_over(addrs: &[SocketAddr]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_first_voter_of_a_grown_cluster_joins_it_with_an_empty_disk() {
+async fn initial_voter_rejoins_grown_cluster_with_empty_disk() {
     let addrs = own_addresses(2);
     let dirs = [TempDir::new().unwrap(), TempDir::new().unwrap()];
     let first = start(config(&dirs[0], &addrs, 0)).await;
@@ -92,7 +93,7 @@ async fn the_first_voter_of_a_grown_cluster_joins_it_with_an_empty_disk() {
     hand_the_vote_over(&addrs).await;
     first.abort().await;
 
-    // Told to join, and then not told: the others answer all the same.
+    // The node joins whether or not it is configured to, because the others respond.
     for found in ["false", "true"] {
         let empty = TempDir::new().unwrap();
         let config = config(&empty, &addrs, 0).with("controller.quorum.found.enable", found);
@@ -107,9 +108,9 @@ async fn the_first_voter_of_a_grown_cluster_joins_it_with_an_empty_disk() {
     second.abort().await;
 }
 
-/// The cluster was planned with five voters, and two machines never came. Until they are removed the quorum survives no failure.
+/// Two of five voters never started. The quorum tolerates no failure until they are removed.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_voter_that_never_came_can_be_removed() {
+async fn removes_voter_that_never_started() {
     let addrs = own_addresses(5);
     let dirs = [0; 3].map(|_| TempDir::new().unwrap());
     let voters = (0..).zip(&addrs).map(|(id, addr): (i32, _)| format!("{id}@{addr}"));
@@ -136,7 +137,7 @@ async fn a_voter_that_never_came_can_be_removed() {
     }
 }
 
-/// Makes a snapshot of the metadata in the folder of a broker that does not run.
+/// Creates a metadata snapshot in a stopped broker's directory.
 fn compact(dir: &TempDir, voters: &VoterSet) {
     let at = dir.path().join("__cluster_metadata");
     let (mut log, image, _) = MetadataLog::open_with(Arc::new(OsDisk), &at, 1).unwrap();
@@ -151,10 +152,10 @@ async fn until_known(topic: &str, through: SocketAddr) {
     until_done("metadata", call, ErrorCode::NONE).await;
 }
 
-/// A container that is made anew has another name and address. What broker 1 knows leads to the old one, its metadata and its
-/// configuration alike, and nobody but the leader has the new registration.
+/// A recreated container has a new name and address. Broker 1's metadata and config point to the
+/// old one, and only the leader has the new registration.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_leader_that_has_moved_is_found_again() {
+async fn rediscovers_leader_after_address_change() {
     for with_snapshot in [false, true] {
         let addrs = own_addresses(3);
         let dirs = [0; 2].map(|_| TempDir::new().unwrap());
@@ -180,9 +181,10 @@ async fn a_leader_that_has_moved_is_found_again() {
     }
 }
 
-/// Whoever takes its metadata away to have it join anew, and forgets to say so, must not lose its records to a new cluster.
+/// Removing a node's metadata without configuring it to join must not bootstrap a new cluster over
+/// its records.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_folder_with_records_is_not_taken_for_an_empty_one() {
+async fn directory_with_records_is_not_treated_as_empty() {
     let dir = TempDir::new().unwrap();
     let broker = start(BrokerConfig::local(dir.path())).await;
     let client = Client::new(ClientConfig::new(&broker.addr().to_string()));
@@ -200,7 +202,7 @@ async fn a_folder_with_records_is_not_taken_for_an_empty_one() {
 }
 
 #[tokio::test]
-async fn a_node_that_has_nobody_to_join_is_told_what_to_do() {
+async fn join_without_peers_gives_actionable_error() {
     let dir = TempDir::new().unwrap();
     let mut alone = BrokerConfig::local(dir.path()).with("controller.quorum.found.enable", "false");
     let unnamed = Broker::start(alone.clone()).await.unwrap_err();

@@ -1,4 +1,4 @@
-//! Several listeners: each gives its clients its own addresses, and serves what Kafka serves on it.
+//! Multiple listeners: each advertises its own addresses and serves the same APIs as in Kafka.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -15,10 +15,10 @@ use tempfile::TempDir;
 use crate::support::own_addresses;
 use crate::wire::Conn;
 
-/// Only a failing test waits so long.
+/// Timeout that only a failing test reaches.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(120);
 
-/// Three nodes with both roles, configured as Kafka's are. Node 2 does not have the listener OUTSIDE.
+/// Starts three combined nodes with Kafka-style configs. Node 2 has no OUTSIDE listener.
 async fn start(dirs: &[TempDir]) -> Vec<BrokerHandle> {
     let controllers = own_addresses(dirs.len());
     let voters = controllers.iter().enumerate().map(|(id, addr)| format!("{id}@{addr}"));
@@ -62,7 +62,7 @@ async fn is_refused<R: Request>(addr: SocketAddr, version: i16, request: &R) -> 
     conn.frame().await.is_none()
 }
 
-/// The first answer to a request for all topics of which `holds` is true.
+/// Polls the metadata of all topics until `holds` is true.
 async fn metadata(addr: SocketAddr, holds: impl Fn(&MetadataResponse) -> bool) -> MetadataResponse {
     loop {
         let answer = call(addr, 12, &MetadataRequest { topics: None, ..Default::default() }).await;
@@ -129,7 +129,7 @@ async fn clients_get_the_addresses_of_their_listener() {
 }
 
 #[tokio::test]
-async fn plain_listeners_in_a_file_are_ignored_as_by_the_first_release() {
+async fn ignores_plaintext_listeners_in_file_like_first_release() {
     let dir = TempDir::new().unwrap();
     let config = BrokerConfig::local(dir.path())
         .with("listeners", "PLAINTEXT://:9092,CONTROLLER://:9093")
@@ -145,7 +145,7 @@ async fn plain_listeners_in_a_file_are_ignored_as_by_the_first_release() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nodes_log_in_to_each_other() {
+async fn nodes_authenticate_to_each_other() {
     let (dirs, addrs) = ([(); 2].map(|()| TempDir::new().unwrap()), own_addresses(2));
     let entry = r#"org.apache.kafka.common.security.plain.PlainLoginModule required username="node" password="p" user_node="p";"#;
     let config = |id: usize| {

@@ -1,4 +1,4 @@
-//! Brokers with several log directories: where replicas go, what a lost or failed directory takes with it, and moves between them.
+//! Multiple log directories: replica placement, directory loss or failure, and moves.
 
 use std::path::Path;
 use std::time::Instant;
@@ -23,7 +23,7 @@ use crate::wire;
 
 const PARTITIONS: i32 = 6;
 
-/// A broker on the folders `a` and `b`.
+/// Starts a broker with the log directories `a` and `b`.
 async fn start(root: &Path) -> BrokerHandle {
     Broker::start(config(root)).await.expect("the broker starts")
 }
@@ -50,7 +50,7 @@ async fn describe(conn: &mut Conn) -> Vec<DescribeLogDirsResult> {
     conn.call(&DescribeLogDirsRequest { topics: None }, 4).await.results
 }
 
-/// The partitions of the topic in a directory, and whether each is a copy that is not complete.
+/// Returns the topic's partitions in `directory` and whether each is a future replica.
 fn partitions(directory: &DescribeLogDirsResult) -> Vec<(i32, bool)> {
     let topics = directory.topics.iter().filter(|topic| *topic.name == *"t");
     let partitions = topics.flat_map(|topic| &topic.partitions);
@@ -60,7 +60,6 @@ fn partitions(directory: &DescribeLogDirsResult) -> Vec<(i32, bool)> {
     partitions
 }
 
-/// The record of this partition, if it can be read.
 async fn value(conn: &mut Conn, partition: i32) -> Result<String, ErrorCode> {
     let mut request = wire::fetch_request("t", 0, 0);
     request.topics[0].partitions[0].partition = partition;
@@ -104,7 +103,7 @@ async fn metrics_show_the_version_the_controller_and_the_space_of_each_directory
 }
 
 #[tokio::test]
-async fn replicas_are_spread_and_found_again() {
+async fn replicas_are_spread_and_survive_restart() {
     let root = TempDir::new().unwrap();
     let broker = start(root.path()).await;
     create_alone(&broker).await;
@@ -138,9 +137,9 @@ async fn replicas_are_spread_and_found_again() {
     broker.abort().await;
 }
 
-/// Nobody must take it for a new directory, and begin its logs anew.
+/// The missing directory must not be treated as new, which would recreate its logs.
 #[tokio::test]
-async fn a_start_without_a_directory_keeps_its_replicas_offline_until_it_is_back() {
+async fn replicas_stay_offline_while_directory_is_missing() {
     let root = TempDir::new().unwrap();
     let broker = start(root.path()).await;
     create_alone(&broker).await;
@@ -175,7 +174,7 @@ async fn a_start_without_a_directory_keeps_its_replicas_offline_until_it_is_back
 }
 
 #[tokio::test]
-async fn a_snapshot_of_a_directory_does_not_take_its_place() {
+async fn directory_snapshot_does_not_replace_original() {
     let root = TempDir::new().unwrap();
     start(root.path()).await.shutdown().await.unwrap();
     let [first, snapshot, original] = ["a", "snapshot", "b"].map(|name| root.path().join(name));
@@ -234,7 +233,7 @@ async fn replicas_move_to_another_directory_and_back() {
     broker.abort().await;
 }
 
-/// Asks until the first partition is in a directory, complete or not, and gives the bytes that it has there.
+/// Waits until the first partition is in `directory` and returns its size there in bytes.
 async fn until_in(conn: &mut Conn, directory: usize, is_future: bool) -> i64 {
     let begun = Instant::now();
     loop {
@@ -251,7 +250,7 @@ async fn until_in(conn: &mut Conn, directory: usize, is_future: bool) -> i64 {
 }
 
 #[tokio::test]
-async fn a_move_that_a_kill_interrupts_is_made_after_the_next_start() {
+async fn interrupted_move_completes_after_restart() {
     const RECORDS: usize = 8;
     let root = TempDir::new().unwrap();
     let limit = "replica.alter.log.dirs.io.max.bytes.per.second";
@@ -277,7 +276,7 @@ async fn a_move_that_a_kill_interrupts_is_made_after_the_next_start() {
     broker.abort().await;
 }
 
-/// Three brokers with two directories each, and a topic with records in all of them.
+/// Starts three brokers with two directories each, and writes records to all of them.
 async fn filled() -> Cluster {
     let cluster = Cluster::start_with_two_disks(3).await;
     let client = cluster.client();
@@ -294,7 +293,7 @@ async fn has_all(cluster: &Cluster, count: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_directory_that_fails_takes_only_its_own_replicas_offline() {
+async fn failed_directory_takes_only_its_replicas_offline() {
     let cluster = filled().await;
     let broker = cluster.brokers[0].as_ref().unwrap();
     assert_eq!(metric(broker, "vltava_broker_offline_log_dirs").await, "0");
@@ -306,7 +305,7 @@ async fn a_directory_that_fails_takes_only_its_own_replicas_offline() {
         written += 10;
         assert!(begun.elapsed() < SOON, "the failure was not detected");
     }
-    // Acknowledged by others where this broker has led.
+    // New leaders acknowledge writes to the partitions that this broker led.
     write(&writing, "t", written..written + 100).await;
     has_all(&cluster, written + 100).await;
     let mut conn = Conn::to(cluster.addrs[0]).await;
@@ -317,12 +316,12 @@ async fn a_directory_that_fails_takes_only_its_own_replicas_offline() {
     cluster.end().await;
 }
 
-/// Its replicas were in sync, and would lead with nothing.
+/// Its replicas were in the ISR and could otherwise lead with empty logs.
 #[tokio::test(flavor = "multi_thread")]
-async fn an_empty_disk_in_the_place_of_a_lost_one_is_filled_and_loses_nothing() {
+async fn replacement_disk_catches_up_without_data_loss() {
     let mut cluster = filled().await;
     for id in 0..3 {
-        // All at once: whoever comes back first would be asked to lead.
+        // Stop all brokers, so that the first to return is a leader candidate.
         for other in 0..3 {
             cluster.kill(other).await;
         }

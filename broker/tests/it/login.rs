@@ -48,7 +48,7 @@ fn handshake(mechanism: &str) -> SaslHandshakeRequest {
     SaslHandshakeRequest { mechanism: Str::copy(mechanism) }
 }
 
-/// The last response of a login.
+/// Runs a SASL exchange and returns the last response.
 async fn exchange(
     conn: &mut Conn,
     mechanism: &str,
@@ -88,7 +88,7 @@ async fn is_served(conn: &mut Conn) -> bool {
 }
 
 #[tokio::test]
-async fn nothing_is_served_before_a_login() {
+async fn serves_nothing_before_authentication() {
     in_time(async {
         let dir = TempDir::new().unwrap();
         let broker = Broker::start(config(dir.path())).await.unwrap();
@@ -120,7 +120,7 @@ async fn nothing_is_served_before_a_login() {
 }
 
 #[tokio::test]
-async fn after_a_handshake_of_version_0_messages_are_raw() {
+async fn handshake_v0_uses_raw_sasl_messages() {
     in_time(async {
         let dir = TempDir::new().unwrap();
         let broker = Broker::start(config(dir.path())).await.unwrap();
@@ -138,7 +138,7 @@ async fn after_a_handshake_of_version_0_messages_are_raw() {
 }
 
 #[tokio::test]
-async fn a_session_is_renewed_by_the_same_user_or_ends() {
+async fn session_expires_unless_same_user_reauthenticates() {
     in_time(async {
         let dir = TempDir::new().unwrap();
         let config = config(dir.path()).with("connections.max.reauth.ms", "20");
@@ -156,7 +156,7 @@ async fn a_session_is_renewed_by_the_same_user_or_ends() {
 }
 
 #[tokio::test]
-async fn the_first_request_after_a_login_counts_for_the_user() {
+async fn first_request_after_authentication_is_attributed_to_user() {
     in_time(async {
         let dir = TempDir::new().unwrap();
         let broker = Broker::start(config(dir.path())).await.unwrap();

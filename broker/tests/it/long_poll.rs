@@ -6,7 +6,7 @@ use protocol::messages::fetch_request::FetchTopic;
 
 use crate::wire::*;
 
-/// Far less than a fetch waits here, far more than an answer takes.
+/// Much shorter than the fetch's maximum wait, and much longer than a response takes.
 const PATIENCE: Duration = Duration::from_millis(LONG_MS as u64 / 2);
 
 #[tokio::test]
@@ -44,7 +44,7 @@ async fn a_fetch_waits_for_min_bytes_over_all_its_partitions() {
 }
 
 #[tokio::test]
-async fn a_fetch_does_not_wait_for_what_it_has_no_room_for() {
+async fn fetch_does_not_wait_when_response_is_full() {
     let dir = tempfile::tempdir().unwrap();
     let mut broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
@@ -71,7 +71,7 @@ async fn a_fetch_does_not_wait_for_what_it_has_no_room_for() {
 }
 
 #[tokio::test]
-async fn a_fetch_gives_up_after_its_wait_and_not_before() {
+async fn fetch_returns_only_after_max_wait() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
@@ -107,7 +107,7 @@ async fn an_error_ends_the_wait() {
 }
 
 #[tokio::test]
-async fn a_stop_does_not_wait_for_long_polls() {
+async fn shutdown_does_not_wait_for_long_polls() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;

@@ -1,4 +1,4 @@
-//! A broker whose disk is gone gets an empty one, by the steps and answers that the operator goes by.
+//! Replacement of a lost volume, using the same requests as the operator.
 
 use std::time::Instant;
 
@@ -14,12 +14,12 @@ use tokio::net::TcpStream;
 use crate::cluster_protocol::{SOON, ask, connect, quorum, topic};
 use crate::three::Cluster;
 
-/// Asks for what is on broker 2 until the answer says something.
+/// Polls the replica report for broker 2 until it contains `part`.
 async fn until_told(cluster: &Cluster, part: &str) {
     until_answered(cluster, ("GET", "/safety/replicas?brokers=2"), part).await;
 }
 
-/// Sends a request until the answer says something.
+/// Repeats a request until the response contains `part`.
 pub(crate) async fn until_answered(cluster: &Cluster, (method, path): (&str, &str), part: &str) {
     let begun = Instant::now();
     loop {
@@ -61,13 +61,13 @@ async fn add_voter(cluster: &Cluster, directory: Uuid) {
     }
 }
 
-/// The data folder of broker 2.
+/// Returns the directory id of broker 2.
 async fn folder(cluster: &Cluster) -> Uuid {
     let (replicas, _) = quorum(cluster, 0).await;
     replicas.iter().find(|(id, _)| *id == 2).unwrap().1
 }
 
-/// Broker 2, which does not run, comes back with an empty disk, and votes again.
+/// Restarts the stopped broker 2 with an empty disk and makes it a voter again.
 async fn come_back_empty(cluster: &mut Cluster, old: Uuid) {
     remove_voter(cluster, old).await;
     cluster.lose_disk(2);
@@ -75,7 +75,7 @@ async fn come_back_empty(cluster: &mut Cluster, old: Uuid) {
     let begun = Instant::now();
     let new = loop {
         let (replicas, _) = quorum(cluster, 0).await;
-        // The old one is listed for some minutes more.
+        // The old directory stays listed for a few minutes.
         if let Some(found) = replicas.iter().find(|(id, folder)| *id == 2 && *folder != old) {
             break found.1;
         }
@@ -85,13 +85,13 @@ async fn come_back_empty(cluster: &mut Cluster, old: Uuid) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_voter_with_an_empty_disk_joins_anew_and_is_filled() {
+async fn voter_with_empty_disk_rejoins_and_catches_up() {
     let mut cluster = Cluster::start(3).await;
     topic(&cluster).await;
     let old = folder(&cluster).await;
     cluster.kill(2).await;
     until_told(&cluster, r#""behind":1,"sole":0"#).await;
-    // With two more there would be nobody who has it.
+    // Losing the other two brokers would leave no copy.
     let (_, body) = ask(&cluster, "GET", "/safety/replicas?brokers=0,1").await;
     assert!(body.contains(r#""sole":1"#) && body.contains(r#""soleTopics":["t"]"#), "{body}");
 
@@ -102,7 +102,7 @@ async fn a_voter_with_an_empty_disk_joins_anew_and_is_filled() {
     cluster.end().await;
 }
 
-/// Makes a topic whose only replica is on broker 2.
+/// Creates a topic whose only replica is on broker 2.
 async fn lonely_topic(cluster: &Cluster) {
     let assignment = CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![2] };
     let lonely = CreatableTopic {
@@ -118,9 +118,9 @@ async fn lonely_topic(cluster: &Cluster) {
     assert_eq!(ErrorCode(answer.topics[0].error_code), ErrorCode::NONE);
 }
 
-/// What only the lost volume had is gone: no other replica could ever fill the new one.
+/// The data is lost: no other replica can restore it.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_partition_that_was_on_the_lost_volume_alone_is_not_waited_for() {
+async fn does_not_wait_for_partition_whose_only_replica_was_lost() {
     let mut cluster = Cluster::start(3).await;
     topic(&cluster).await;
     lonely_topic(&cluster).await;
@@ -130,7 +130,7 @@ async fn a_partition_that_was_on_the_lost_volume_alone_is_not_waited_for() {
     come_back_empty(&mut cluster, old).await;
     until_told(&cluster, r#""behind":0,"sole":1,"unelectable":1"#).await;
     until_told(&cluster, r#""unelectableTopics":["lonely"]"#).await;
-    // Its move to another broker ends only after the election, and no other move waits for it.
+    // Its reassignment completes only after the election and does not block others.
     let (_, body) = ask(&cluster, "POST", "/safety/evacuate?brokers=2").await;
     assert!(body.contains(r#""planned":1"#), "{body}");
     until_answered(&cluster, ("POST", "/safety/spread"), r#""planned":0,"moving":0"#).await;
@@ -148,7 +148,7 @@ async fn a_partition_that_was_on_the_lost_volume_alone_is_not_waited_for() {
     cluster.end().await;
 }
 
-/// What a broker that does not look for another one says of itself with an answer: its cluster, and where its metadata log ends.
+/// Returns the cluster id and metadata log end offset from a broker's unforwarded response.
 async fn origin(cluster: &Cluster, id: usize) -> (String, u64) {
     let admin = cluster.brokers[id].as_ref().unwrap().admin_addr().unwrap();
     let mut stream = TcpStream::connect(admin).await.unwrap();
@@ -164,7 +164,7 @@ async fn origin(cluster: &Cluster, id: usize) -> (String, u64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_answer_says_how_much_of_which_cluster_a_node_knows() {
+async fn responses_include_cluster_id_and_metadata_offset() {
     let cluster = Cluster::start(3).await;
     let (id, before) = origin(&cluster, 0).await;
     assert_eq!(id, "three");

@@ -1,4 +1,4 @@
-//! What thousands of partitions cost that nobody uses.
+//! Resource cost of thousands of idle partitions.
 
 use std::fs;
 
@@ -9,7 +9,7 @@ use crate::support::TestBroker;
 const TOPIC: &str = "seldom-used";
 const PARTITIONS: i32 = 600;
 
-/// Names of this topic's files that the process has open.
+/// Returns the names of the topic's open files.
 fn open_files() -> Vec<String> {
     let descriptors = fs::read_dir("/proc/self/fd").unwrap();
     let targets = descriptors.filter_map(|entry| fs::read_link(entry.unwrap().path()).ok());

@@ -1,4 +1,4 @@
-//! The topic of groups and offsets: how it is made, what may not change, and who serves it when brokers are missing.
+//! The offsets topic: creation, fixed settings, and availability while brokers are offline.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use crate::support::{Conn, TestBroker};
 use crate::three::Cluster;
 
 const TOPIC: &str = "__consumer_offsets";
-/// Nothing here takes so long, unless it hangs.
+/// Timeout that only a hung test reaches.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 async fn coordinator(conn: &mut Conn) -> FindCoordinatorResponse {
@@ -25,7 +25,7 @@ async fn coordinator(conn: &mut Conn) -> FindCoordinatorResponse {
     conn.call(&request, 3).await
 }
 
-/// How many replicas each partition has.
+/// Returns the replica count of each partition.
 async fn replicas(conn: &mut Conn, topic: &str) -> Vec<usize> {
     let topic = MetadataRequestTopic { name: Some(Str::copy(topic)), ..Default::default() };
     let request = MetadataRequest { topics: Some(vec![topic]), ..Default::default() };
@@ -44,7 +44,7 @@ pub(crate) async fn create(conn: &mut Conn, name: &str, replication_factor: i16)
 }
 
 #[tokio::test]
-async fn committed_offsets_are_found_whatever_number_of_partitions_is_asked_for() {
+async fn finds_offsets_regardless_of_requested_partition_count() {
     let mut broker = TestBroker::start(&[]).await;
     broker.create(&[("t", 1)]).await;
     let mut conn = find(&broker, "g").await;
@@ -64,7 +64,7 @@ async fn committed_offsets_are_found_whatever_number_of_partitions_is_asked_for(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn groups_wait_for_brokers_that_have_yet_to_come() {
+async fn groups_wait_for_brokers_that_have_not_started() {
     tokio::time::timeout(PATIENCE, found_when_all_have_come())
         .await
         .expect("no coordinator was found");
@@ -89,7 +89,7 @@ async fn found_when_all_have_come() {
     cluster.end().await;
 }
 
-/// The offset that group `g` has committed.
+/// Returns the committed offset of group `g`.
 async fn fetch(conn: &mut Conn, topic: &str) -> Result<i64, ErrorCode> {
     let topic = OffsetFetchRequestTopic { name: Str::copy(topic), partition_indexes: vec![0] };
     let request = OffsetFetchRequest {
@@ -103,14 +103,14 @@ async fn fetch(conn: &mut Conn, topic: &str) -> Result<i64, ErrorCode> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn offsets_are_read_while_too_few_replicas_are_in_sync() {
+async fn serves_offsets_when_isr_is_below_minimum() {
     tokio::time::timeout(PATIENCE, read_by_one_of_two()).await.expect("offsets are not read");
 }
 
 async fn read_by_one_of_two() {
     let mut cluster = Cluster::start(3).await;
     let mut conn = Conn::to(cluster.addrs[0]).await;
-    // Both of two replicas must have what is committed: without one of them nothing is.
+    // Commits require both replicas, so losing one blocks them.
     create(&mut conn, TOPIC, 2).await;
     for topic in ["t", "u"] {
         create(&mut conn, topic, 3).await;

@@ -1,4 +1,4 @@
-//! A broker whose logs take long to open.
+//! A broker whose logs are slow to open.
 
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -29,7 +29,6 @@ async fn start(id: i32, role: &str, dir: &Path, addrs: &[SocketAddr]) -> BrokerH
     Broker::start(config).await.unwrap()
 }
 
-/// How many heartbeats a controller was sent.
 async fn heartbeats(controller: &BrokerHandle) -> u64 {
     let (_, metrics) = http(controller.admin_addr().unwrap(), "GET", "/metrics").await;
     let mut values = metrics.lines().filter(|line| line.contains("api=\"BrokerHeartbeat\""));
@@ -49,7 +48,7 @@ async fn produce(addr: SocketAddr, value: &str) {
     }
 }
 
-/// Without heartbeats its session would end, and others would lead what it alone has all records of.
+/// Otherwise its session would expire, and replicas that lack records would become leaders.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_broker_sends_heartbeats_while_it_opens_its_logs() {
     let (addrs, dirs) = (own_addresses(2), [TempDir::new().unwrap(), TempDir::new().unwrap()]);
@@ -61,7 +60,7 @@ async fn a_broker_sends_heartbeats_while_it_opens_its_logs() {
     produce(addrs[1], "before").await;
     broker.shutdown().await.unwrap();
 
-    // Whoever opens a pipe to read it waits until somebody writes to it.
+    // Opening a FIFO for reading blocks until there is a writer.
     let epochs = dirs[1].path().join("t-0/leader-epoch-checkpoint");
     fs::remove_file(&epochs).unwrap();
     rustix::fs::mknodat(CWD, &epochs, FileType::Fifo, Mode::RUSR | Mode::WUSR, 0).unwrap();

@@ -1,4 +1,4 @@
-//! Quotas of clients. They are so small, and their windows so long, that no outcome depends on how fast a test runs.
+//! Client quotas. Tiny quotas and long windows keep the tests independent of timing.
 
 mod administration;
 mod cluster;
@@ -14,7 +14,7 @@ use protocol::{Request, Str};
 
 use crate::support::{Conn, TestBroker};
 
-/// An hour of a quota may be used at once, and of mutations two.
+/// Allows a burst of one hour's quota, or two hours' for mutations.
 const WINDOWS: [(&str, &str); 4] = [
     ("quota.window.num", "2"),
     ("quota.window.size.seconds", "3600"),
@@ -24,7 +24,7 @@ const WINDOWS: [(&str, &str); 4] = [
 const ANONYMOUS: (&str, Option<&str>) = ("user", Some("ANONYMOUS"));
 const SOON: Duration = Duration::from_secs(60);
 
-/// A request on a connection of its own, since one that was throttled is paused.
+/// Sends a request on a new connection, because a throttled connection is muted.
 async fn call<R: Request>(broker: &TestBroker, request: &R, version: i16) -> R::Response {
     call_on(&mut broker.connect().await, request, version).await
 }

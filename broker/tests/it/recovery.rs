@@ -6,7 +6,7 @@ use protocol::ErrorCode;
 
 use crate::wire::*;
 
-/// What a `kill -9` leaves: the files as they are, while the broker still runs.
+/// Simulates `kill -9` by copying the files of a running broker.
 fn snapshot(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
     for entry in fs::read_dir(from).unwrap() {
@@ -21,7 +21,7 @@ fn snapshot(from: &Path, to: &Path) {
 }
 
 #[tokio::test]
-async fn a_restart_resumes_where_it_was() {
+async fn restart_preserves_state() {
     let dir = tempfile::tempdir().unwrap();
     let mut cluster_id = None;
     for round in 0..3 {
@@ -41,7 +41,7 @@ async fn a_restart_resumes_where_it_was() {
 }
 
 #[tokio::test]
-async fn what_was_acknowledged_is_there_after_a_kill() {
+async fn acknowledged_records_survive_kill() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
@@ -53,7 +53,7 @@ async fn what_was_acknowledged_is_there_after_a_kill() {
         }
         let killed = tempfile::tempdir().unwrap();
         snapshot(dir.path(), killed.path());
-        // A torn write at the end of the log, as a crash in the middle of an append leaves it.
+        // Simulate a torn write from a crash during an append.
         let active = fs::read_dir(killed.path().join("t-0")).unwrap();
         let logs = active.map(|e| e.unwrap().path());
         let last = logs.filter(|p| p.extension().is_some_and(|e| e == "log")).max().unwrap();
@@ -97,7 +97,7 @@ async fn a_corrupt_segment_takes_its_partition_offline_and_no_other() {
 }
 
 #[tokio::test]
-async fn a_topic_made_anew_is_empty() {
+async fn recreated_topic_is_empty() {
     use protocol::messages::DeleteTopicsRequest;
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;

@@ -1,4 +1,4 @@
-//! Public items as programs use them. They match enums without a wildcard, so a new variant must not compile here.
+//! Public API compatibility. Enums are matched exhaustively, so a new variant fails to compile.
 
 use broker::StartError;
 

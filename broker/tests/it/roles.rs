@@ -1,4 +1,4 @@
-//! Controllers and brokers as nodes of their own (`process.roles`).
+//! Dedicated controller and broker nodes (`process.roles`).
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::{Duration, Instant};
@@ -48,7 +48,7 @@ impl Cluster {
         cluster
     }
 
-    /// Nodes 0 to 2 are controllers, 3 to 5 brokers; the last of these knows two addresses alone.
+    /// Starts a node: 0 to 2 are controllers, 3 to 5 brokers. Node 5 knows only two addresses.
     async fn boot(&self, node: usize) -> BrokerHandle {
         let addresses = self.addrs.iter().take(3);
         let voters = CONTROLLERS.iter().zip(addresses).map(|(id, addr)| format!("{id}@{addr}"));
@@ -97,7 +97,7 @@ async fn write(client: &Client, topic: &'static str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn controllers_of_their_own_lead_the_quorum_and_nothing_else() {
+async fn dedicated_controllers_lead_only_the_quorum() {
     let mut cluster = Cluster::start().await;
     let client = cluster.client();
     create(&client, "t", 6).await;
@@ -119,7 +119,7 @@ async fn controllers_of_their_own_lead_the_quorum_and_nothing_else() {
         expected.retain(|port| !ports.contains(port));
         assert!(expected.is_empty(), "{answer:?}");
     }
-    // Java's clients send administrative requests to this one alone.
+    // Java clients send admin requests only to this node.
     let request = MetadataRequest { topics: None, ..Default::default() };
     let answer = Conn::to(cluster.addrs[4]).await.call(&request, 12).await;
     assert_eq!(answer.controller_id, BROKERS[1]);
@@ -132,7 +132,7 @@ async fn controllers_of_their_own_lead_the_quorum_and_nothing_else() {
     create(&client, "after", 3).await;
     write(&client, "after").await;
     cluster.nodes[active] = Some(cluster.boot(active).await);
-    // A broker that stops gives its leaderships away; a controller has none.
+    // A stopping broker transfers its leaderships. A controller has none.
     for node in [4, (active + 1) % 3] {
         cluster.nodes[node].take().unwrap().shutdown().await.unwrap();
     }
@@ -143,7 +143,7 @@ async fn controllers_of_their_own_lead_the_quorum_and_nothing_else() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_controller_answers_what_tools_ask_controllers() {
+async fn controller_serves_admin_tool_requests() {
     let cluster = Cluster::start().await;
     let mut conn = Conn::to(cluster.addrs[1]).await;
     let request = ApiVersionsRequest {
@@ -187,7 +187,7 @@ async fn groups_are_served_by_fewer_brokers_than_there_are_controllers() {
 }
 
 #[tokio::test]
-async fn a_broker_that_knows_no_controllers_is_told_what_to_do() {
+async fn broker_without_controllers_gives_actionable_error() {
     let dir = TempDir::new().unwrap();
     let alone = BrokerConfig::local(dir.path()).with("process.roles", "broker");
     let refused = Broker::start(alone.clone()).await.unwrap_err();

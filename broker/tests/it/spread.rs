@@ -1,4 +1,4 @@
-//! Partitions move on to a new broker.
+//! Rebalancing partitions onto a new broker.
 
 use broker::Broker;
 
@@ -9,12 +9,12 @@ use crate::three::Cluster;
 
 const SPREAD: (&str, &str) = ("POST", "/safety/spread");
 
-/// The operator stops asking at the first answer without moves, and the new broker would stay empty.
+/// The operator stops at the first response without moves, which would leave the broker empty.
 #[tokio::test(flavor = "multi_thread")]
-async fn spreading_does_not_end_while_the_new_broker_does_not_answer() {
+async fn rebalance_does_not_finish_while_new_broker_is_unreachable() {
     let mut cluster = Cluster::start_some(4, 3).await;
     create(&cluster.client(), "t", 4).await;
-    // Its heartbeats arrive, and nobody listens at the address that it registers.
+    // The broker sends heartbeats, but its registered address is unreachable.
     let mut config = cluster.config(3);
     let unused = own_addresses(1)[0];
     config.advertised = Some((unused.ip().to_string(), unused.port()));

@@ -28,7 +28,7 @@ async fn start() -> TestBroker {
     broker
 }
 
-/// A member joins whose application reads `in`, and has a store with this changelog.
+/// Builds a join request for an app that reads `in` and has a store with `changelog`.
 fn join(changelog: &'static str, replication_factor: i16) -> Request {
     let topic_configs = vec![KeyValue { key: "cleanup.policy".into(), value: "compact".into() }];
     let changelog =
@@ -69,7 +69,7 @@ async fn until_assigned(conn: &mut Conn) -> StreamsGroupHeartbeatResponse {
 }
 
 #[tokio::test]
-async fn a_group_gets_its_topics_and_tasks_and_outlives_a_restart() {
+async fn group_gets_topics_and_tasks_and_survives_restart() {
     let mut broker = start().await;
     let mut conn = find(&broker, GROUP).await;
     let assigned = until_assigned(&mut conn).await;
@@ -127,7 +127,7 @@ async fn our_client_describes_a_group() {
 }
 
 #[tokio::test]
-async fn members_are_told_why_a_topic_is_not_created() {
+async fn reports_topic_creation_failure_to_members() {
     let broker = start().await;
     let mut conn = find(&broker, GROUP).await;
     for name in ["no spaces", "__consumer_offsets"] {
@@ -140,7 +140,7 @@ async fn members_are_told_why_a_topic_is_not_created() {
 }
 
 #[tokio::test]
-async fn groups_have_configs_of_their_own_and_need_the_feature() {
+async fn supports_per_group_configs_and_requires_feature() {
     let broker = start().await;
     let mut conn = find(&broker, GROUP).await;
     for (key, value, want) in [

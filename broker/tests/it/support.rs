@@ -1,4 +1,4 @@
-//! A broker on a folder of its own, and a client that says exactly what the test wants, in the version that it wants.
+//! A test broker in a temporary directory, and a client for raw requests of any version.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::atomic::{AtomicU16, Ordering};
@@ -13,11 +13,11 @@ use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// Addresses that are known before anybody listens there: loopback addresses of this process alone, and ports that the system
-/// gives to nobody. A port that was free a moment ago may be another test's by now.
+/// Allocates addresses before binding, from process-specific loopback IPs and non-ephemeral ports.
+/// Probing for a free port would race with other tests.
 pub(crate) fn own_addresses(count: usize) -> Vec<SocketAddr> {
     static NEXT_PORT: AtomicU16 = AtomicU16::new(20_000);
-    // Process ids have 22 bits; 127.0 is everybody's.
+    // Process ids have 22 bits. Avoid the shared 127.0 prefix.
     let [_, a, b, c] = std::process::id().to_be_bytes();
     let address = Ipv4Addr::new(127, 64 | (a & 63), b, c);
     let count = u16::try_from(count).expect("few addresses");
@@ -25,7 +25,7 @@ pub(crate) fn own_addresses(count: usize) -> Vec<SocketAddr> {
     (first..first + count).map(|port| (address, port).into()).collect()
 }
 
-/// A broker that can be stopped and started again on the same folder.
+/// A broker that can be restarted on the same directory.
 pub(crate) struct TestBroker {
     dir: TempDir,
     properties: Vec<(String, String)>,
@@ -33,7 +33,8 @@ pub(crate) struct TestBroker {
 }
 
 impl TestBroker {
-    /// With quick groups and few partitions for offsets; `properties` override.
+    /// Starts a broker with fast rebalances and few offsets partitions. `properties` override
+    /// these.
     pub(crate) async fn start(properties: &[(&str, &str)]) -> Self {
         let defaults =
             [("group.initial.rebalance.delay.ms", "0"), ("offsets.topic.num.partitions", "4")];
@@ -74,12 +75,11 @@ impl TestBroker {
         Conn::to(self.handle().addr()).await
     }
 
-    /// Another value of a property, from the next start on.
+    /// Sets a property, effective from the next start.
     pub(crate) fn set(&mut self, key: &str, value: &str) {
         self.properties.push((key.to_owned(), value.to_owned()));
     }
 
-    /// Stops the broker and starts it again on the same folder.
     pub(crate) async fn restart(&mut self) {
         if let Some(handle) = self.handle.take() {
             handle.shutdown().await.unwrap();
@@ -87,7 +87,6 @@ impl TestBroker {
         self.up().await;
     }
 
-    /// Creates topics and checks that it worked.
     pub(crate) async fn create(&self, topics: &[(&str, i32)]) {
         let topics = topics.iter().map(|(name, partitions)| CreatableTopic {
             name: Str::copy(name),
@@ -103,7 +102,6 @@ impl TestBroker {
     }
 }
 
-/// A connection.
 pub(crate) struct Conn {
     stream: TcpStream,
     next: i32,
@@ -114,7 +112,6 @@ impl Conn {
         Self { stream: TcpStream::connect(addr).await.unwrap(), next: 0 }
     }
 
-    /// Sends a request.
     pub(crate) async fn send<R: Request>(&mut self, request: &R, version: i16) {
         self.next += 1;
         let bytes = frame::encode_request(self.next, Some("test"), version, request)
@@ -122,7 +119,6 @@ impl Conn {
         self.stream.write_all(&bytes).await.unwrap();
     }
 
-    /// Sends a request and waits for its answer.
     pub(crate) async fn call<R: Request>(&mut self, request: &R, version: i16) -> R::Response {
         self.send(request, version).await;
         let len = self.stream.read_u32().await.unwrap();
@@ -133,7 +129,7 @@ impl Conn {
         response
     }
 
-    /// Produces one record with acks=all; gives the error code.
+    /// Produces one record with acks=all and returns the error code.
     pub(crate) async fn produce(&mut self, topic: &str, partition: i32, value: &str) -> ErrorCode {
         use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
         let mut batch = BatchBuilder::new(Compression::None);

@@ -11,16 +11,15 @@ use crate::support::own_addresses;
 
 const RACK_AWARE: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 
-/// So many brokers vote at the beginning.
+/// Number of initial voters.
 const VOTERS: usize = 3;
 
-/// Brokers that were started together.
 pub(crate) struct Cluster {
     dirs: Vec<TempDir>,
-    /// Further log directories, one a broker, or none.
+    /// One extra log directory per broker, or empty.
     pub(crate) further: Vec<TempDir>,
     pub(crate) addrs: Vec<SocketAddr>,
-    /// Where the configuration has those that began the cluster.
+    /// Configured addresses of the initial voters.
     pub(crate) voters: Vec<SocketAddr>,
     pub(crate) brokers: Vec<Option<BrokerHandle>>,
 }
@@ -30,13 +29,12 @@ impl Cluster {
         Self::start_some(brokers, brokers).await
     }
 
-    /// Each broker has two log directories.
     pub(crate) async fn start_with_two_disks(brokers: usize) -> Self {
         let further = (0..brokers).map(|_| TempDir::new().unwrap()).collect();
         Self::start_on(further, brokers, brokers).await
     }
 
-    /// Only the first so many run; the others have yet to come.
+    /// Starts only the first `running` brokers.
     pub(crate) async fn start_some(brokers: usize, running: usize) -> Self {
         Self::start_on(Vec::new(), brokers, running).await
     }
@@ -44,7 +42,7 @@ impl Cluster {
     async fn start_on(further: Vec<TempDir>, brokers: usize, running: usize) -> Self {
         let addrs = own_addresses(brokers);
         let dirs = (0..brokers).map(|_| TempDir::new().unwrap()).collect();
-        // As an operator does it: those that began the cluster are named for ever.
+        // As with the operator, the initial voters stay in the config permanently.
         let voters = addrs.iter().take(VOTERS).copied().collect();
         let mut cluster = Self { dirs, further, addrs, voters, brokers: Vec::new() };
         for id in 0..running {
@@ -101,12 +99,10 @@ impl Cluster {
         self.brokers[id].take().unwrap().abort().await;
     }
 
-    /// Where a broker keeps its logs.
     pub(crate) fn folder(&self, id: usize) -> &Path {
         self.dirs[id].path()
     }
 
-    /// What a broker that does not run had on its disk is gone.
     pub(crate) fn lose_disk(&mut self, id: usize) {
         assert!(self.brokers[id].is_none(), "it runs");
         self.dirs[id] = TempDir::new().unwrap();

@@ -1,4 +1,4 @@
-//! Replicas that a reassignment adds are filled no faster than they may be; those in sync are left alone.
+//! Replication throttles apply to replicas added by a reassignment, not to the ISR.
 
 use std::time::{Duration, Instant};
 
@@ -23,14 +23,14 @@ const SOON: Duration = Duration::from_secs(60);
 const RATE: u64 = 30_000;
 const RECORD: usize = 10_000;
 const RECORDS: usize = 60;
-/// What may go beyond the rate: a second's worth, and the batch that it ends in.
+/// Allowed burst above the rate: one second's quota plus the last batch.
 const BEYOND: u64 = RATE + 2 * RECORD as u64;
 
 async fn conn(cluster: &Cluster) -> Conn {
     Conn::to(cluster.addrs[0]).await
 }
 
-/// A topic of one partition on these brokers, with some records.
+/// Creates a single-partition topic on `brokers` and writes some records.
 async fn topic(cluster: &Cluster, name: &'static str, brokers: &[i32]) {
     let assignment =
         CreatableReplicaAssignment { partition_index: 0, broker_ids: brokers.to_vec() };
@@ -87,12 +87,11 @@ async fn reassign(cluster: &Cluster, topic: &str, brokers: &[i32]) {
     assert_eq!(ErrorCode(code), ErrorCode::NONE);
 }
 
-/// Bytes that a broker has taken, or sent, under a throttle.
+/// Returns the throttled bytes that a broker received or sent.
 async fn throttled(cluster: &Cluster, broker: usize, direction: &str) -> u64 {
     counted(cluster, broker, &format!("throttled_replication_bytes_{direction}")).await
 }
 
-/// A counter of a broker.
 async fn counted(cluster: &Cluster, broker: usize, what: &str) -> u64 {
     let addr = cluster.brokers[broker].as_ref().unwrap().admin_addr().unwrap();
     let (_, text) = http(addr, "GET", "/metrics").await;
@@ -106,7 +105,7 @@ async fn in_sync(client: &Client, topic: &str) -> Vec<i32> {
     described[0].partitions[0].isr.clone()
 }
 
-/// Watches a move until some seconds' worth has gone: at no time more than the rate allows has. Then lets it go on, to its end.
+/// Asserts that a reassignment stays within the rate for a few seconds, then lets it finish.
 async fn keeps_to_the_rate(
     cluster: &Cluster,
     topic: &'static str,
@@ -116,7 +115,7 @@ async fn keeps_to_the_rate(
     let client = cluster.client();
     let watched = Instant::now();
     loop {
-        // The bytes first: what comes before the clock is read may only make the bound larger.
+        // Read the bytes before the clock, so that a delay can only loosen the bound.
         let taken = throttled(cluster, 3, "in").await;
         let allowed = RATE * begun.elapsed().as_millis() as u64 / 1_000 + BEYOND;
         assert!(taken <= allowed, "{taken} bytes, {allowed} allowed");
@@ -126,7 +125,7 @@ async fn keeps_to_the_rate(
         assert!(watched.elapsed() < SOON, "nothing moves: {taken} bytes");
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
-    // Replicas in sync are not held up by it.
+    // In-sync replicas are not throttled.
     write(&client, topic, 1).await;
     lift().await;
     let lifted = Instant::now();
@@ -137,7 +136,7 @@ async fn keeps_to_the_rate(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_moves_partitions_keeps_to_the_bandwidth_of_reassignments() {
+async fn reassignments_respect_bandwidth_limit() {
     let cluster = Cluster::start(4).await;
     topic(&cluster, "t", &[0, 1, 2]).await;
     assert_eq!(throttled(&cluster, 1, "in").await, 0, "nothing was throttled so far");
@@ -154,7 +153,7 @@ async fn whoever_moves_partitions_keeps_to_the_bandwidth_of_reassignments() {
 
 /// KIP-73, as `kafka-reassign-partitions --throttle` sets it.
 #[tokio::test(flavor = "multi_thread")]
-async fn listed_replicas_keep_to_kafkas_throttles_on_either_side() {
+async fn listed_replicas_respect_leader_and_follower_throttles() {
     for side in ["leader", "follower"] {
         let cluster = Cluster::start(4).await;
         topic(&cluster, "t", &[0, 1, 2]).await;
@@ -169,7 +168,7 @@ async fn listed_replicas_keep_to_kafkas_throttles_on_either_side() {
         ];
         set(&cluster, 2, "t", &lists).await;
         if side == "leader" {
-            // So that what is taken is counted as well; as good as no limit.
+            // Effectively unlimited. Set only so that received bytes are counted.
             let follower = [("follower.replication.throttled.rate", "1000000000")];
             set(&cluster, 4, "3", &follower).await;
         }
@@ -185,7 +184,7 @@ async fn listed_replicas_keep_to_kafkas_throttles_on_either_side() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_a_reassignment_copies_is_counted_once_and_nothing_else() {
+async fn counts_only_reassignment_bytes_once() {
     let cluster = Cluster::start(4).await;
     topic(&cluster, "t", &[0, 1, 2]).await;
     for broker in 0..4 {
@@ -201,7 +200,7 @@ async fn what_a_reassignment_copies_is_counted_once_and_nothing_else() {
         assert!(begun.elapsed() < SOON, "the move never ends");
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
-    // Replication to replicas that have been there is no move.
+    // Replication to existing replicas does not count.
     write(&client, "t", 1).await;
     let taken = counted(&cluster, 3, "reassignment_bytes_in").await;
     let records = (RECORDS * RECORD) as u64;

@@ -1,4 +1,4 @@
-//! Listeners with TLS, and the links between brokers over them.
+//! TLS listeners and inter-broker connections.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -30,7 +30,7 @@ fn client(addr: SocketAddr, authority: &Authority) -> Client {
     Client::with_security(ClientConfig::new(&addr.to_string()), security)
 }
 
-/// The inter-broker listener is INTERNAL, and wants a certificate.
+/// Configures INTERNAL as the inter-broker listener and requires client certificates.
 fn secured(mut config: BrokerConfig, authority: &Authority) -> BrokerConfig {
     let host = config.listen.ip().to_string();
     config.properties.extend(authority.server_at("broker", &[&host]).inline());
@@ -46,7 +46,7 @@ async fn serves_plain_text(addr: SocketAddr) -> bool {
     conn.frame().await.is_some()
 }
 
-/// Whether ApiVersions is answered.
+/// Returns whether ApiVersions succeeds.
 async fn serves(addr: SocketAddr, keys: Properties) -> bool {
     let socket = TcpStream::connect(addr).await.unwrap();
     let Ok(mut secured) = security(keys).secure(socket, &addr.ip().to_string()).await else {
@@ -59,7 +59,7 @@ async fn serves(addr: SocketAddr, keys: Properties) -> bool {
 async fn serve_files_over_tls() {
     let (dir, authority) = (TempDir::new().unwrap(), Authority::new("ours"));
     let controller = own_addresses(1)[0];
-    // As the properties of a single Kafka node have it.
+    // Matches the properties of a single-node Kafka.
     let config = secured(BrokerConfig::local(dir.path()), &authority)
         .with("listeners", &format!("INTERNAL://:9092,CONTROLLER://{controller}"))
         .with("controller.listener.names", "CONTROLLER")
@@ -79,7 +79,7 @@ async fn serve_files_over_tls() {
         let value = format!("{}{number}", "0".repeat(300_000));
         producer.send(ProducerRecord::new("t", value)).await.unwrap().await.unwrap();
     }
-    // After a restart the records are in files alone.
+    // After a restart the records are served from disk.
     broker.shutdown().await.unwrap();
     let broker = Broker::start(config).await.unwrap();
     let read = read_all(&client(broker.addr(), &authority), "t", 1, 10).await;
@@ -92,7 +92,7 @@ async fn only_clients_with_a_valid_certificate_write_and_read() {
     tokio::time::timeout(DEADLINE, serve_files_over_tls()).await.unwrap();
 }
 
-/// Restarts each broker with TLS while a producer of `client` writes. Gives the number of records in the end.
+/// Restarts each broker with TLS while `client` produces. Returns the final record count.
 async fn roll(
     cluster: &mut Cluster,
     authority: &Authority,
@@ -140,6 +140,6 @@ async fn change_to_tls() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn three_brokers_change_to_tls_in_two_rolls_and_lose_nothing() {
+async fn migrates_to_tls_in_two_rolling_restarts_without_data_loss() {
     tokio::time::timeout(DEADLINE, change_to_tls()).await.unwrap();
 }

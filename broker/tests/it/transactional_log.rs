@@ -1,4 +1,4 @@
-//! What a partition makes of transactions: the test is producer and coordinator.
+//! Partition-level transaction handling. The test acts as producer and coordinator.
 
 use bytes::Bytes;
 use protocol::ErrorCode;
@@ -15,7 +15,6 @@ use crate::wire::*;
 
 const READ_COMMITTED: i8 = 1;
 
-/// A batch of a producer's transaction.
 fn transactional(id: i64, epoch: i16, sequence: i32, values: &[&str]) -> Bytes {
     let mut builder = builder(values);
     builder.set_producer(id, epoch, sequence);
@@ -72,7 +71,7 @@ async fn producers(conn: &mut Conn) -> Vec<ProducerState> {
 }
 
 #[tokio::test]
-async fn who_reads_what_is_committed_waits_for_the_end_of_a_transaction() {
+async fn read_committed_waits_for_transaction_end() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
@@ -99,7 +98,7 @@ async fn who_reads_what_is_committed_waits_for_the_end_of_a_transaction() {
 }
 
 #[tokio::test]
-async fn aborted_transactions_are_named_also_after_a_restart() {
+async fn reports_aborted_transactions_after_restart() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
@@ -136,10 +135,10 @@ async fn late_markers_and_producers_are_fenced() {
     };
     for (marker, expected) in [
         (with(3, 3, 0), ErrorCode::INVALID_PRODUCER_EPOCH),
-        // Of a transaction before: its end would have raised the epoch.
+        // A marker of an earlier transaction. Ending this one would have bumped the epoch.
         (with(4, 3, 2), ErrorCode::INVALID_PRODUCER_EPOCH),
         (with(5, 3, 2), ErrorCode::NONE),
-        // Sent again.
+        // A retry.
         (with(5, 3, 2), ErrorCode::NONE),
         (with(5, 2, 2), ErrorCode::TRANSACTION_COORDINATOR_FENCED),
     ] {

@@ -21,10 +21,10 @@ use protocol::{ErrorCode, Str};
 
 use crate::support::{Conn, TestBroker};
 
-/// Whoever has a transactional id.
+/// Producer id and epoch.
 type Producer = (i64, i16);
 
-/// A broker with topic `t` of two partitions, and a connection to it as the coordinator of everybody.
+/// Starts a broker with the two-partition topic `t` and connects to it as coordinator.
 async fn start(properties: &[(&str, &str)]) -> (TestBroker, Conn) {
     let few = [("transaction.state.log.num.partitions", "4")];
     let properties: Vec<_> = few.iter().chain(properties).copied().collect();
@@ -52,7 +52,7 @@ fn init_request(id: &str, last: Producer) -> InitProducerIdRequest {
     }
 }
 
-/// Asks again while the answer says so, as clients do.
+/// Sends InitProducerId and retries on retriable errors.
 async fn init_as(conn: &mut Conn, request: &InitProducerIdRequest) -> InitProducerIdResponse {
     let mut answer = conn.call(request, 5).await;
     for _ in 0..3_000 {
@@ -75,7 +75,7 @@ async fn init(conn: &mut Conn, id: &str) -> Producer {
     (answer.producer_id, answer.producer_epoch)
 }
 
-/// Adds partitions of `t`, or asks whether they take part; a code for each.
+/// Adds or verifies partitions of `t`. Returns one error code per partition.
 async fn add(
     conn: &mut Conn,
     (id, producer): (&str, Producer),
@@ -112,7 +112,7 @@ async fn add(
     codes.map(|of| ErrorCode(of.partition_error_code)).collect()
 }
 
-/// Ends a transaction; gives the producer that goes on, if the answer says so.
+/// Ends a transaction. Returns the next producer id and epoch, if the response has them.
 async fn end(
     conn: &mut Conn,
     (id, producer): (&str, Producer),

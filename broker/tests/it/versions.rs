@@ -34,7 +34,7 @@ async fn every_version_of_produce_and_fetch_carries_records() {
         if version >= 13 {
             request.topics[0].topic = Str::EMPTY;
         }
-        // Records appended with acks=1 are committed a moment later; those with acks=all are already.
+        // With acks=1, records are committed shortly after the response rather than before it.
         let response = conn.call(version, &request).await;
         assert_eq!(response.error_code, 0);
         let partition = &response.responses[0].partitions[0];
@@ -93,7 +93,7 @@ async fn an_unknown_version_of_api_versions_is_answered_in_version_0() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
-    // Length 13; key 18, version 99, correlation id 7, client id null, what version 99 may be.
+    // Length 13, key 18, version 99, correlation id 7, null client id, arbitrary body.
     conn.write(b"\0\0\0\x0d\0\x12\0\x63\0\0\0\x07\xff\xff\0\0\0").await;
     let frame = conn.frame().await.unwrap();
     let response = protocol::frame::decode_response::<ApiVersionsRequest>(frame, 0).unwrap();
@@ -114,7 +114,7 @@ async fn an_unknown_version_of_api_versions_is_answered_in_version_0() {
 }
 
 #[tokio::test]
-async fn every_version_of_list_offsets_finds_by_place_and_time() {
+async fn every_version_of_list_offsets_finds_by_position_and_timestamp() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;

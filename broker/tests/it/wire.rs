@@ -1,4 +1,4 @@
-//! A client in raw frames, for what a proper client would never send.
+//! A raw-frame client for requests that a real client would never send.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -19,19 +19,19 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 pub(crate) const TOPIC: &str = "t";
-/// Long enough for any machine; only a failing test waits for it.
+/// Timeout that only a failing test reaches.
 pub(crate) const LONG_MS: i32 = 60_000;
 
 pub(crate) async fn start(dir: &Path) -> BrokerHandle {
     Broker::start(config(dir)).await.expect("the broker starts")
 }
 
-/// Records of the tests are of 1970: retention would take them.
+/// Disables retention, which would delete the test records dated 1970.
 pub(crate) fn config(dir: &Path) -> BrokerConfig {
     BrokerConfig::local(dir).with("log.retention.ms", "-1")
 }
 
-/// A client that numbers its requests.
+/// A connection that assigns correlation ids.
 pub(crate) struct Conn {
     stream: TcpStream,
     correlation_id: i32,
@@ -55,7 +55,7 @@ impl Conn {
         self.stream.write_all(bytes).await.expect("write");
     }
 
-    /// The next response; panics unless it answers request `id`.
+    /// Reads the next response. Panics unless its correlation id is `id`.
     pub(crate) async fn receive<R: Request>(&mut self, version: i16, id: i32) -> R::Response {
         let frame = self.frame().await.expect("the broker answers");
         let (answered, response) = frame::decode_response::<R>(frame, version).expect("a response");
@@ -63,7 +63,7 @@ impl Conn {
         response
     }
 
-    /// The next frame; `None` when the broker has closed the connection.
+    /// Reads the next frame, or returns `None` if the broker closed the connection.
     pub(crate) async fn frame(&mut self) -> Option<Bytes> {
         let len = self.stream.read_u32().await.ok()?;
         let mut frame = BytesMut::zeroed(len as usize);
@@ -106,7 +106,7 @@ impl Conn {
         response.responses.remove(0).partitions.remove(0)
     }
 
-    /// Values of all committed records from `offset` on.
+    /// Returns the values of all committed records from `offset`.
     pub(crate) async fn values(&mut self, topic: &str, mut offset: i64) -> Vec<String> {
         let mut values = Vec::new();
         loop {
@@ -153,7 +153,7 @@ pub(crate) fn fetch_request(topic: &str, offset: i64, max_wait_ms: i32) -> Fetch
     FetchRequest { max_wait_ms, min_bytes: 1, max_bytes: 50 << 20, topics, ..Default::default() }
 }
 
-/// A batch of records with these values, timestamps 1000, 1001, …
+/// Builds a batch of `values` with timestamps 1000, 1001, …
 pub(crate) fn batch(values: &[&str]) -> Bytes {
     builder(values).build().expect("builds")
 }

@@ -1,22 +1,22 @@
-//! Transactions: what the coordinator of a partition of `__transaction_state` decides, without sockets, threads, clock or log.
-//! Whoever owns a [`Coordinator`] writes what it wants written, sends its markers, calls it when that is done, and answers whom it
-//! answers.
+//! The transaction coordinator of a `__transaction_state` partition, as a state machine without
+//! I/O, threads or a clock. The owner of a [`Coordinator`] appends its records, sends its markers
+//! and responses, and reports the results.
 //!
-//! | module | what |
+//! | module | purpose |
 //! |---|---|
-//! | [`coordinator`] | what a broker runs for such a partition while it leads it: requests in; answers, records and markers out |
-//! | [`transaction`] | a transactional id as its record says, and every change that it can go through |
+//! | [`coordinator`] | runs on the partition leader and turns requests into responses, records and markers |
+//! | [`transaction`] | state and transitions of a transactional id |
 //! | [`record`] | Kafka's record format in that topic |
-//! | [`replay`] | how the transactional ids of a partition are read back from its records |
+//! | [`replay`] | loads transactional ids from the log |
 //!
-//! Must not know: tokio, partitions' replicas, who asks, who leads the partitions of a transaction.
+//! This crate must not depend on tokio, replicas, client identity or partition leadership.
 //!
 //! # Invariants
-//! - What is in memory is what the log says: a change counts when its record is committed, and nobody is answered before. While a
-//!   record is appended and not committed, its transactional id takes no other change, however long that lasts.
-//! - Whoever ends a transaction is answered when its end is committed. The next transaction of the id begins when all partitions have
-//!   the marker of this one, and the record that says so is committed.
-//! - Time is a parameter, by two clocks ([`Now`]).
+//! - Memory mirrors the log: a transition takes effect and is acknowledged only when its record is
+//!   committed. Until then, the transactional id accepts no other transition.
+//! - EndTxn is acknowledged when the prepare record is committed. The id's next transaction can
+//!   start once all partitions have the marker and the completion record is committed.
+//! - Monotonic and wall-clock time are parameters ([`Now`]).
 
 pub mod coordinator;
 pub mod record;
@@ -29,15 +29,15 @@ pub use replay::{Replay, ReplayError};
 pub use transaction::{Producer, State, TopicPartition, Transaction};
 pub use version::TransactionVersion;
 
-/// Kafka's internal topic that holds transactional ids. An id lives in the partition that a consumer group of that name would have in
+/// Kafka's internal transaction state topic. Transactional ids are partitioned like group ids in
 /// `__consumer_offsets`.
 pub const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
-/// The time by both clocks.
+/// Current monotonic and wall-clock time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Now {
-    /// Never goes back; timeouts are measured by it.
+    /// Monotonic time, used for timeouts.
     pub monotonic_ms: u64,
-    /// Milliseconds since 1970; what is written to the log.
+    /// Milliseconds since the Unix epoch, used in the log.
     pub wall_ms: i64,
 }

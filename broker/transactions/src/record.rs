@@ -1,4 +1,5 @@
-//! Kafka's records in `__transaction_state`: keys begin with the record's type, values with their version.
+//! Kafka's records in `__transaction_state`: keys begin with the record's type, values with their
+//! version.
 
 use std::collections::BTreeSet;
 
@@ -11,28 +12,27 @@ use thiserror::Error;
 use crate::transaction::{Producer, State, TopicPartition, Transaction};
 use crate::version::TransactionVersion;
 
-/// The version of the values that are written, whatever is finalized: only brokers that have transactions read them, and each of these
-/// reads this one.
+/// Value version written at every feature level. All brokers with transactions can read it.
 const VALUE_VERSION: i16 = 1;
 
 /// A key and a value; no value is a tombstone.
 pub type KeyValue = (Bytes, Option<Bytes>);
 
-/// What a record says.
+/// A decoded record.
 #[derive(Debug, PartialEq)]
 pub enum Entry {
-    /// A transactional id is like that now, or gone.
+    /// The new state of a transactional id, or its removal.
     Id { transactional_id: Str, transaction: Option<Transaction> },
     /// A type of record that Kafka 4.3 does not know.
     Other(i16),
 }
 
-/// Why a record cannot be read.
+/// Error decoding a record.
 #[derive(Debug, Error)]
 pub enum EntryError {
     #[error(transparent)]
     Decode(#[from] DecodeError),
-    /// Kafka writes no such state.
+    /// A state that Kafka never writes.
     #[error("unknown state {0} of a transaction")]
     State(i8),
 }
@@ -40,7 +40,7 @@ pub enum EntryError {
 /// Reads a record.
 ///
 /// # Errors
-/// It is not in Kafka's format.
+/// If the record is not in Kafka's format.
 pub fn decode(key: &Bytes, value: Option<&Bytes>) -> Result<Entry, EntryError> {
     let mut d = Decoder::new(key.clone());
     let kind = d.i16()?;
@@ -76,15 +76,15 @@ fn decode_value(value: &Bytes) -> Result<Transaction, EntryError> {
     })
 }
 
-/// Kafka writes -1 for what there is not.
+/// Maps Kafka's -1 sentinel to `None`.
 fn known(value: i64) -> Option<i64> {
     Some(value).filter(|value| *value >= 0)
 }
 
-/// The record of a transactional id, or its tombstone.
+/// Encodes the record or tombstone of a transactional id.
 ///
 /// # Errors
-/// A name is too long for Kafka's format.
+/// If a name is too long for Kafka's format.
 pub fn encode(
     transactional_id: &Str,
     transaction: Option<&Transaction>,
@@ -122,7 +122,7 @@ fn prefixed<M: Message>(head: i16, message: &M, version: i16) -> Result<Bytes, E
     e.finish_bytes()
 }
 
-/// Topics with the indexes of their partitions, as Kafka's messages name them; the partitions come in order.
+/// Groups sorted partitions by topic, as Kafka's messages do.
 pub fn by_topic<'a>(
     partitions: impl IntoIterator<Item = &'a TopicPartition>,
 ) -> Vec<(Str, Vec<i32>)> {

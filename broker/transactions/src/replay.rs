@@ -1,4 +1,4 @@
-//! How transactional ids are read back from the records of their partition.
+//! Loading of transactional ids from the log.
 
 use std::collections::HashMap;
 
@@ -9,30 +9,25 @@ use thiserror::Error;
 use crate::record::{self, Entry, EntryError};
 use crate::transaction::Transaction;
 
-/// The transactional ids of a partition while it is read. Read a partition whose end is committed: what is not may be lost again.
+/// State accumulated while loading a partition. Load only a fully committed log, because
+/// uncommitted records may be truncated.
 #[derive(Debug, Default)]
 pub struct Replay {
     pub(crate) ids: HashMap<Str, Transaction>,
 }
 
-/// Why something in a partition cannot be read back.
+/// Error loading a batch or record.
 #[derive(Debug, Error)]
 pub enum ReplayError {
-    /// A batch is damaged.
     #[error("{0}")]
     Batch(#[from] RecordsError),
-    /// A record is not what Kafka writes there.
+    /// A record is not in Kafka's format.
     #[error("record at offset {offset}: {source}")]
-    Record {
-        /// Where.
-        offset: i64,
-        /// Why.
-        source: EntryError,
-    },
+    Record { offset: i64, source: EntryError },
 }
 
 impl Replay {
-    /// Takes those records of the next batch that can be read, and returns why the others cannot.
+    /// Applies the readable records of the next batch and returns errors for the rest.
     pub fn batch(&mut self, batch: &Batch) -> Vec<ReplayError> {
         if batch.header().is_control() {
             return Vec::new();
@@ -52,7 +47,7 @@ impl Replay {
         Ok(())
     }
 
-    /// Takes the next record.
+    /// Applies the next record.
     pub fn apply(&mut self, entry: Entry) {
         match entry {
             Entry::Id { transactional_id, transaction: Some(transaction) } => {

@@ -1,7 +1,7 @@
-//! Which member of a consumer group shall have which partition, decided by the coordinator (KIP-848).
+//! Server-side partition assignors for consumer groups (KIP-848).
 //!
-//! Members with the same subscription are described once ([`Subject::subscriptions`]), so that the work grows with the members and
-//! the partitions, not with their product.
+//! Identical subscriptions are stored once ([`Subject::subscriptions`]), so the cost is
+//! proportional to the sum of members and partitions, not their product.
 
 mod range;
 mod uniform;
@@ -16,20 +16,21 @@ pub type Partitions = BTreeMap<Uuid, BTreeSet<i32>>;
 /// An assignor that a member may ask for as `serverAssignor`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Assignor {
-    /// Every member has as many partitions as the others, and keeps what it has as far as that allows.
+    /// Balances partitions evenly and preserves existing assignments where possible.
     Uniform,
-    /// Of every topic each member has a range of partitions; the ranges of topics with as many partitions are the same.
+    /// Assigns each member a range of every topic. Topics with equal partition counts get the same
+    /// ranges.
     Range,
 }
 
-/// A group as an assignor sees it.
+/// The input of an assignor.
 #[derive(Debug, Default)]
 pub struct Subject<'a> {
-    /// In the order of their ids, each once.
+    /// Unique members, sorted by id.
     pub members: Vec<Candidate<'a>>,
-    /// The different subscriptions: places in `topics`, ascending.
+    /// Distinct subscriptions, as ascending indexes into `topics`.
     pub subscriptions: Vec<Vec<usize>>,
-    /// Topics with their numbers of partitions, each once.
+    /// Unique topics and their partition counts.
     pub topics: Vec<(Uuid, usize)>,
 }
 
@@ -38,25 +39,25 @@ pub struct Subject<'a> {
 pub struct Candidate<'a> {
     pub id: &'a Str,
     pub instance_id: Option<&'a Str>,
-    /// The place of its subscription in [`Subject::subscriptions`].
+    /// Index into [`Subject::subscriptions`].
     pub subscription: usize,
-    /// What it was to have until now.
+    /// The previous target assignment.
     pub target: &'a Partitions,
 }
 
 /// Topics that the same members subscribe to.
 struct Pool {
-    /// Places in [`Subject::topics`], ascending.
+    /// Ascending indexes into [`Subject::topics`].
     topics: Vec<usize>,
-    /// Places in [`Subject::members`], ascending.
+    /// Ascending indexes into [`Subject::members`].
     members: Vec<usize>,
 }
 
 impl Assignor {
-    /// All of them; the first is Kafka's default.
+    /// All assignors. The first is Kafka's default.
     pub const ALL: [Self; 2] = [Self::Uniform, Self::Range];
 
-    /// The name that clients know it by.
+    /// Returns the name used by clients.
     pub fn name(self) -> &'static str {
         match self {
             Self::Uniform => "uniform",
@@ -64,12 +65,12 @@ impl Assignor {
         }
     }
 
-    /// The assignor of this name.
+    /// Looks up an assignor by name.
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|assignor| assignor.name() == name)
     }
 
-    /// Gives every partition of a topic that somebody subscribes to to one member that does; in the order of the members.
+    /// Assigns each subscribed partition to one subscriber. The result is in member order.
     pub fn assign(self, subject: &Subject<'_>) -> Vec<Partitions> {
         match self {
             Self::Uniform => uniform::assign(subject),
@@ -79,7 +80,7 @@ impl Assignor {
 }
 
 impl Subject<'_> {
-    /// Puts topics with the same subscribers together. Each topic with a subscriber is in one pool.
+    /// Groups topics by their set of subscribers. Each subscribed topic is in one pool.
     fn pools(&self) -> Vec<Pool> {
         let mut members = vec![Vec::new(); self.subscriptions.len()];
         for (place, member) in self.members.iter().enumerate() {

@@ -2,7 +2,7 @@ use std::cmp::Ordering;
 
 use super::{Candidate, Partitions, Subject};
 
-/// Of each topic the first members have one partition more when they cannot all have the same number.
+/// Assigns ranges. If a topic does not divide evenly, the first members get one extra partition.
 pub(super) fn assign(subject: &Subject<'_>) -> Vec<Partitions> {
     let mut assigned = vec![Partitions::new(); subject.members.len()];
     for pool in subject.pools() {
@@ -24,7 +24,7 @@ pub(super) fn assign(subject: &Subject<'_>) -> Vec<Partitions> {
     assigned
 }
 
-/// Static members first: their order outlives restarts, and so do their partitions.
+/// Sorts static members first, so that they keep their partitions across restarts.
 fn by_instance(a: &Candidate<'_>, b: &Candidate<'_>) -> Ordering {
     match (a.instance_id, b.instance_id) {
         (Some(a), Some(b)) => a.cmp(b),

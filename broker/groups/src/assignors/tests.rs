@@ -1,6 +1,5 @@
 use super::*;
 
-/// Members with their subscriptions and targets, and what they are assigned.
 struct World {
     topics: Vec<(Uuid, usize)>,
     members: Vec<(Str, Option<Str>, Vec<usize>)>,
@@ -39,7 +38,7 @@ impl World {
         moved
     }
 
-    /// Each partition that somebody wants has one owner, who wants it.
+    /// Asserts that each subscribed partition is owned by exactly one subscriber.
     fn check(&self) {
         let mut owned = BTreeSet::new();
         for ((name, _, topics), target) in self.members.iter().zip(&self.targets) {
@@ -64,7 +63,7 @@ impl World {
         self.targets.iter().map(load).collect()
     }
 
-    /// Whether nobody has two partitions more than somebody who could have one of them.
+    /// Returns whether no member has two more partitions than a member that could take one.
     fn is_balanced(&self) -> bool {
         let loads = self.loads();
         let has = |member: usize, topic: &usize| {
@@ -89,7 +88,7 @@ fn lost(old: &Partitions, new: &Partitions) -> usize {
 }
 
 #[test]
-fn uniform_moves_no_more_than_it_must() {
+fn uniform_minimizes_movement() {
     let all: &[usize] = &[0, 1];
     let mut world = World::new(&[7, 5], &[("a", all), ("b", all)]);
     assert_eq!((world.assign(Assignor::Uniform), world.loads()), (0, vec![6, 6]));
@@ -100,7 +99,7 @@ fn uniform_moves_no_more_than_it_must() {
     world.members.remove(0);
     world.targets.remove(0);
     assert_eq!((world.assign(Assignor::Uniform), world.loads()), (0, vec![6, 6]));
-    // A topic gets partitions, the other one is deleted.
+    // Expand one topic and delete the other.
     world.topics[0].1 = 9;
     assert_eq!((world.assign(Assignor::Uniform), world.loads()), (0, vec![7, 7]));
     world.members.iter_mut().for_each(|member| member.2 = vec![0]);
@@ -119,7 +118,7 @@ fn uniform_balances_different_subscriptions() {
 }
 
 #[test]
-fn range_gives_the_same_ranges_of_all_topics() {
+fn range_copartitions_topics() {
     let all: &[usize] = &[0, 1];
     let mut world = World::new(&[5, 5, 1], &[("a", all), ("b", all), ("c", &[2])]);
     world.members[1].1 = Some("static".into());
@@ -165,7 +164,7 @@ fn random_groups_are_balanced_by_both() {
     }
 }
 
-/// With work for each pair of a member and a partition this would not end.
+/// Would time out if the cost were members times partitions.
 #[test]
 fn large_groups_are_assigned() {
     let topics = vec![100; 1_000];

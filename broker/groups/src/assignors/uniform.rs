@@ -1,15 +1,16 @@
-//! The members keep what they have; what nobody has goes to those that have least; then those that have most give away.
+//! The uniform assignor: keeps existing assignments, gives unassigned partitions to the least
+//! loaded members, then moves partitions off the most loaded.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 
 use super::{Partitions, Pool, Subject};
 
-/// How often all pools are balanced one after the other. One round is enough when subscriptions do not overlap in part; otherwise each
-/// round about halves what is left.
+/// Maximum number of balancing rounds over all pools. One suffices unless subscriptions partially
+/// overlap, in which case each round roughly halves the imbalance.
 const MAX_ROUNDS: usize = 64;
 
-/// Who has what, by places in the [`Subject`].
+/// Partition ownership, by indexes into the [`Subject`].
 struct Table {
     /// Topic → partition → member.
     owners: Vec<Vec<Option<usize>>>,
@@ -20,7 +21,7 @@ struct Table {
 pub(super) fn assign(subject: &Subject<'_>) -> Vec<Partitions> {
     let mut table = Table::of_targets(subject);
     let mut pools = subject.pools();
-    // Where few members share many partitions there is least choice: these come first.
+    // Start with the most constrained pools, where few members share many partitions.
     let partitions =
         |pool: &Pool| pool.topics.iter().map(|topic| subject.topics[*topic].1).sum::<usize>();
     pools.sort_by_key(|pool| (Reverse(partitions(pool) / pool.members.len()), pool.members.len()));
@@ -38,7 +39,7 @@ pub(super) fn assign(subject: &Subject<'_>) -> Vec<Partitions> {
 }
 
 impl Table {
-    /// What the members had, as far as they still subscribe to it and it exists.
+    /// Starts from the previous targets, without deleted or unsubscribed partitions.
     fn of_targets(subject: &Subject<'_>) -> Self {
         let places: BTreeMap<_, _> =
             subject.topics.iter().enumerate().map(|(place, (id, _))| (*id, place)).collect();
@@ -63,7 +64,7 @@ impl Table {
         Self { owners, loads }
     }
 
-    /// Gives each partition that nobody has to the member that has least.
+    /// Assigns each unowned partition to the least loaded member.
     fn fill(&mut self, pool: &Pool) {
         let free = |topic: &usize| self.owners[*topic].iter().any(Option::is_none);
         if !pool.topics.iter().any(free) {
@@ -82,8 +83,7 @@ impl Table {
         }
     }
 
-    /// Takes partitions from the members that have most, for those that have least, until they differ by one at most; whether any
-    /// moved.
+    /// Moves partitions until loads differ by at most one. Returns whether any moved.
     fn balance(&mut self, pool: &Pool) -> bool {
         let loads = || pool.members.iter().map(|member| self.loads[*member]);
         if loads().max().unwrap_or(0) < loads().min().unwrap_or(0) + 2 {
@@ -97,7 +97,7 @@ impl Table {
                 }
             }
         }
-        // Whoever gives or takes is put in again; what was said of it before does not count any more.
+        // A member is pushed again when its load changes. Its older entries become stale.
         let mut most: BinaryHeap<_> =
             owned.keys().map(|member| (self.loads[*member], Reverse(*member))).collect();
         let mut least: BinaryHeap<_> =

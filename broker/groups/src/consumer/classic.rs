@@ -1,8 +1,8 @@
-//! Members that use the classic protocol in a consumer group: a group changes from one protocol to the other member by member, while all
-//! of them read. They join to get on, where others send heartbeats.
+//! Classic protocol members in a consumer group, for online migration. They reconcile by rejoining
+//! instead of through heartbeats.
 //!
-//! A whole group changes its protocol: from the classic one when the first member comes with the new one, and back when the last of those
-//! has gone.
+//! Group conversion: upgrades a classic group when the first consumer protocol member joins, and
+//! downgrades it when the last one leaves.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,13 +27,13 @@ const NOT_SUPPORTED: Refusal = Refusal(
     "The member's protocols are incompatible with those of the existing members.",
 );
 
-/// A member of a classic group as a consumer group takes it over: with what it reads.
+/// A converted classic member and the partitions it owns.
 pub(crate) type Convert = (Str, Profile, Partitions);
 
-/// The members of a classic group as members of a consumer group.
+/// Converts the members of a classic group to consumer group members.
 ///
 /// # Errors
-/// The group must go on with the classic protocol.
+/// If the group cannot be upgraded.
 pub(crate) fn convert(group: &Group, topics: &dyn Topics) -> Result<Vec<Convert>, Refusal> {
     let refuse = |message| Err(Refusal(ErrorCode::GROUP_ID_NOT_FOUND, message));
     let (mut converted, mut taken, mut owned) = (Vec::new(), BTreeSet::new(), Vec::new());
@@ -76,7 +76,7 @@ pub(crate) fn convert(group: &Group, topics: &dyn Topics) -> Result<Vec<Convert>
         let had = subscription.owned_partitions.iter();
         owned.push(by_id(had.map(|of| (&*of.topic, &of.partitions[..])), topics));
     }
-    // Who keeps partitions while it joins (KIP-429) reads also those that it is to give up, until it joins again.
+    // A cooperative member (KIP-429) owns its revoked partitions until it rejoins.
     for ((_, _, reads), had) in converted.iter_mut().zip(owned) {
         for (topic, partition) in
             had.into_iter().flat_map(|(id, of)| of.into_iter().map(move |p| (id, p)))
@@ -106,7 +106,7 @@ pub(super) fn by_id<'a>(
         .collect()
 }
 
-/// A consumer group of which all members use the classic protocol, as a classic group. Its members join it anew.
+/// Downgrades a consumer group that has only classic members. The members must rejoin.
 pub(crate) fn revert(
     group: &ConsumerGroup,
     (id, generation): (&Str, i32),
@@ -116,7 +116,8 @@ pub(crate) fn revert(
     let member = |(member_id, member): (&Str, &Member)| {
         let profile = &member.profile;
         let classic = profile.classic.clone().unwrap_or_default();
-        // What it reads, and not what it is to read: until it has joined again nobody else may have that, whichever protocol it joins by.
+        // Use the owned partitions, not the target. No other member of either protocol may get them
+        // until this one rejoins.
         let mut reads = Partitions::new();
         for (topic, partition) in member.progress.partitions() {
             reads.entry(topic).or_default().insert(partition);
@@ -136,7 +137,7 @@ pub(crate) fn revert(
     Group::reverted(id.clone(), generation, group.members.iter().map(member).collect(), now)
 }
 
-/// An assignment as the member's client reads it.
+/// Encodes an assignment for the member's client.
 pub(super) fn assignment_for<'a>(
     classic: &Classic,
     partitions: impl Iterator<Item = (&'a Uuid, Vec<i32>)>,
@@ -147,7 +148,7 @@ pub(super) fn assignment_for<'a>(
     let partition = |(topic, partitions)| TopicPartition { topic, partitions };
     let assigned_partitions = named.into_iter().map(partition).collect();
     let assignment = ConsumerProtocolAssignment { assigned_partitions, user_data: None };
-    // The version of its subscription, which stands at the beginning.
+    // The subscription starts with its version.
     let metadata = classic.protocols.first().map(|(_, metadata)| metadata);
     let version = metadata.and_then(|m| Some(i16::from_be_bytes([*m.first()?, *m.get(1)?])));
     let newest = *ConsumerProtocolAssignment::VERSIONS.end();
@@ -156,7 +157,7 @@ pub(super) fn assignment_for<'a>(
 }
 
 impl Edit<'_> {
-    /// JoinGroup: a member joins, or goes one step further.
+    /// Handles JoinGroup: adds the member or advances its reconciliation.
     pub(crate) fn join_classic(&mut self, join: &Join) -> Result<JoinAnswer, Refusal> {
         let counts = &self.group.counts;
         let is_common = |(name, _): &(Str, Bytes)| {
@@ -207,7 +208,7 @@ impl Edit<'_> {
         self.reconcile(&id, Some(&owned), has_new_subscription)?;
         self.touch(&id);
         self.memory.timers.cancel(&id, Timer::Join);
-        // It has as long again as with its first join.
+        // Each join restarts the sync timeout.
         self.memory.timers.cancel(&id, Timer::Sync);
         self.wait_for(&id, Timer::Sync);
         let epoch = self.group.members.get(&id).map_or(0, |member| member.progress.epoch);
@@ -216,7 +217,7 @@ impl Edit<'_> {
             generation: epoch,
             protocol_type: Some(CONSUMER.into()),
             protocol_name: Some(protocol.0.clone()),
-            // Nobody leads: the coordinator assigns.
+            // There is no leader, because the coordinator computes the assignment.
             leader: Str::EMPTY,
             member_id: id,
             skip_assignment: false,
@@ -224,7 +225,7 @@ impl Edit<'_> {
         })
     }
 
-    /// SyncGroup: a member asks what it may read.
+    /// Handles SyncGroup: returns the member's assignment.
     pub(crate) fn sync_classic(&mut self, sync: &Sync) -> Result<SyncAnswer, ErrorCode> {
         let instance = sync.instance_id.as_deref();
         let (id, member) = self.find_classic((&sync.member_id, instance), sync.generation)?;
@@ -253,7 +254,7 @@ impl Edit<'_> {
         Ok(SyncAnswer { error: ErrorCode::NONE, protocol_type, protocol_name: name, assignment })
     }
 
-    /// Heartbeat: a member says that it lives, and learns that it must join again to go further.
+    /// Handles Heartbeat: renews the session and tells the member if it must rejoin.
     pub(crate) fn beat_classic(
         &mut self,
         member: (&str, Option<&str>),
@@ -274,15 +275,15 @@ impl Edit<'_> {
         Ok(())
     }
 
-    /// Whether a new target assignment is to be made and only a member that joins again can have it made: heartbeats of the new protocol do
-    /// that otherwise.
+    /// Returns whether a rejoin must trigger a new target assignment, because no consumer protocol
+    /// heartbeat will.
     fn needs_join(&mut self) -> bool {
         self.group.is_classic()
             && !self.waits_for_changes()
             && (self.group.assignment_epoch < self.group.epoch || self.has_new_topics())
     }
 
-    /// LeaveGroup: members leave, or an administrator takes them out; one code each.
+    /// Handles LeaveGroup. Returns one error code per member.
     pub(crate) fn leave_classic(&mut self, leaving: &[Leaving]) -> Vec<ErrorCode> {
         let mut gone = Vec::new();
         let codes = leaving.iter().map(|one| {
@@ -320,7 +321,7 @@ impl Edit<'_> {
         Ok((id.clone(), member))
     }
 
-    /// Whether others still have something that a member is to get.
+    /// Returns whether other members still own partitions in this member's target.
     fn waits_for_others(&self, id: &Str) -> bool {
         let Some(member) = self.group.members.get(id) else { return false };
         let target = self.group.target.get(id).into_iter().flatten();
@@ -333,7 +334,7 @@ impl Edit<'_> {
         missing.any(|partition| self.group.owners.contains_key(&partition))
     }
 
-    /// Waits as long as a member wants to be waited for in a rebalance, unless it does already.
+    /// Starts a timer with the member's rebalance timeout, unless it is already running.
     fn wait_for(&mut self, id: &Str, timer: Timer) {
         if self.memory.timers.is_set(id, timer) {
             return;
@@ -343,8 +344,8 @@ impl Edit<'_> {
         self.memory.timers.set(id, timer, at_ms);
     }
 
-    /// Takes over the members of a classic group in its generation, and begins a new epoch: if the group was about to share its partitions
-    /// out anew, nobody else will.
+    /// Adopts the members of a classic group at its generation. Bumps the epoch, because a pending
+    /// rebalance would otherwise be lost.
     pub(crate) fn adopt(&mut self, generation: i32, members: Vec<Convert>) {
         for (id, profile, _) in &members {
             self.make(Change::Profile(id.clone(), Some(Box::new(profile.clone()))));

@@ -1,6 +1,6 @@
-//! What the members' regular expressions match.
+//! Resolution of regex subscriptions.
 //!
-//! The target assignment: what each member is to have.
+//! Computation of the target assignment.
 use std::collections::{BTreeSet, HashMap};
 
 use protocol::messages::ConsumerGroupHeartbeatResponse;
@@ -14,7 +14,7 @@ use super::topics::{self, Topics};
 use crate::assignors::{Assignor, Candidate, Partitions, Subject};
 use crate::machine::Now;
 
-/// A decision about a group while it is made: what changes in memory is written down, or undone as a whole.
+/// A group update in progress. Its in-memory changes are all persisted or all rolled back.
 pub(crate) struct Edit<'a> {
     pub(super) id: &'a Str,
     pub(super) group: &'a mut ConsumerGroup,
@@ -22,21 +22,21 @@ pub(crate) struct Edit<'a> {
     pub(super) world: World<'a>,
     /// In the order of the records.
     pub(crate) changes: Vec<Change>,
-    /// Regular expressions of which it must be found out what they match.
+    /// Regular expressions to resolve.
     pub(crate) question: Option<Vec<Str>>,
 }
 
-/// What decisions depend on besides the group.
+/// Inputs to an update other than the group.
 #[derive(Clone, Copy)]
 pub(crate) struct World<'a> {
     pub(crate) topics: &'a dyn Topics,
-    /// Another number whenever other topics were given.
+    /// Changes whenever the topic metadata is replaced.
     pub(crate) topics_version: u64,
     pub(crate) configs: &'a ConsumerConfigs,
     pub(crate) now: Now,
 }
 
-/// Why a request is refused; nothing has changed.
+/// The reason for rejecting a request. The group is unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Refusal(pub(crate) ErrorCode, pub(crate) &'static str);
 
@@ -65,7 +65,6 @@ impl<'a> Edit<'a> {
         self.changes.push(change);
     }
 
-    /// The assignor that makes the group's target assignments.
     pub(super) fn assignor(&self) -> Assignor {
         let assignors = &self.world.configs.all.assignors;
         let wanted = self.group.wanted_assignor().and_then(|name| Assignor::named(name));
@@ -73,7 +72,7 @@ impl<'a> Edit<'a> {
         wanted.or(assignors.first().copied()).unwrap_or(Assignor::Uniform)
     }
 
-    /// The target assignment is out of date. A decision begins one epoch, however much it changes.
+    /// Bumps the group epoch, at most once per update, to invalidate the target assignment.
     pub(super) fn begin_epoch(&mut self) {
         self.forget_unused();
         let hash = topics::hash(self.group.topics().into_iter(), self.world.topics);
@@ -86,26 +85,24 @@ impl<'a> Edit<'a> {
         }
     }
 
-    /// Whether topics that the group subscribes to were created, deleted or have got partitions since its epoch began.
+    /// Returns whether subscribed topics were created, deleted or expanded during this epoch.
     pub(super) fn has_new_topics(&mut self) -> bool {
         if self.memory.topics_version == Some(self.world.topics_version) {
             return false;
         }
         let hash = topics::hash(self.group.topics().into_iter(), self.world.topics);
         if hash != self.group.metadata_hash {
-            // Until a new epoch begins, whoever asks is to know.
+            // Keep reporting the change until the epoch is bumped.
             return true;
         }
         self.memory.topics_version = Some(self.world.topics_version);
         false
     }
 
-    /// What a member waits for.
     pub(crate) fn state_of(&self, id: &str) -> Option<MemberState> {
         self.group.members.get(id).map(|member| member.progress.state)
     }
 
-    /// Takes those of these members out that there are.
     pub(crate) fn remove_present(&mut self, ids: BTreeSet<Str>) {
         let is_present = |id: &Str| self.group.members.contains_key(id);
         let present: Vec<Str> = ids.into_iter().filter(is_present).collect();
@@ -114,7 +111,6 @@ impl<'a> Edit<'a> {
         }
     }
 
-    /// Takes members out.
     pub(crate) fn remove(&mut self, ids: &[Str]) {
         for id in ids {
             self.remove_records(id);
@@ -122,7 +118,7 @@ impl<'a> Edit<'a> {
         }
         self.begin_epoch();
         if self.group.members.is_empty() {
-            // Nobody waits for an assignment. Offsets age from now on.
+            // No member needs an assignment. Offset retention starts now.
             let now_ms = self.world.now.wall_ms;
             self.make(Change::Assignment(Some((self.group.epoch, now_ms))));
         }
@@ -134,7 +130,6 @@ impl<'a> Edit<'a> {
         self.make(Change::Profile(id.clone(), None));
     }
 
-    /// Forgets what expressions match that no member uses any more.
     pub(super) fn forget_unused(&mut self) {
         let used = &self.group.counts.regexes;
         let unused = self.group.matches.keys().filter(|regex| !used.contains_key(*regex));
@@ -144,17 +139,17 @@ impl<'a> Edit<'a> {
     }
 }
 
-/// How long after an answer the next question is put at the earliest: each costs a look at all topics.
+/// Minimum interval between resolutions, each of which scans all topics.
 const MIN_INTERVAL_MS: i64 = 10_000;
 
 impl Edit<'_> {
-    /// Asks what the group's expressions match, when that is not known or may have changed.
+    /// Requests resolution of the group's expressions if they are unresolved or stale.
     pub(super) fn look_for_matches(&mut self) {
         let regexes = &self.group.counts.regexes;
         if regexes.is_empty() || self.memory.is_matching {
             return;
         }
-        // All are looked up at once, so the first speaks for the others.
+        // All expressions are resolved together, so checking the first is enough.
         let matches = &self.group.matches;
         let known = regexes.keys().find_map(|regex| matches.get(regex));
         let age_ms = known.map_or(i64::MAX, |known| self.world.now.wall_ms - known.looked_ms);
@@ -169,7 +164,7 @@ impl Edit<'_> {
         }
     }
 
-    /// Takes the answer: each expression with the topics that it matches at this offset of the metadata log.
+    /// Stores the topics that each expression matched at metadata log offset `version`.
     pub(crate) fn matched(&mut self, found: Vec<(Str, BTreeSet<Str>)>, version: i64) {
         let mut has_changed = false;
         for (regex, topics) in found {
@@ -177,7 +172,8 @@ impl Edit<'_> {
                 continue;
             }
             let known = self.group.matches.get(&regex);
-            // Who has changed to an expression that was not known has given up what it read, which the target still gives it.
+            // A member that switched to an unresolved expression has revoked partitions that are
+            // still in its target.
             has_changed |= known.is_none_or(|known| known.topics != topics);
             let matches = Matches { topics, version, looked_ms: self.world.now.wall_ms };
             self.make(Change::Matches(regex, Some(matches)));
@@ -187,7 +183,7 @@ impl Edit<'_> {
         }
     }
 
-    /// Makes a new target assignment when the group has changed; but soon after the last one it waits for more changes.
+    /// Recomputes the target if the group changed and the assignment interval has elapsed.
     pub(super) fn update_target(&mut self) {
         let (group, now_ms) = (&*self.group, self.world.now.wall_ms);
         if group.assignment_epoch >= group.epoch || self.waits_for_changes() {
@@ -202,18 +198,18 @@ impl Edit<'_> {
         self.make(Change::Assignment(Some((epoch, now_ms))));
     }
 
-    /// Whether the last target assignment is so young that a new one has to wait.
+    /// Returns whether the assignment interval has yet to elapse.
     pub(super) fn waits_for_changes(&self) -> bool {
         let assigned_ms = self.group.assigned_ms;
         let interval_ms = self.world.configs.assignment_interval_ms(self.id);
-        // A clock that was set back does not stop it.
+        // A backward clock jump must not block the assignment.
         let since_ms = u64::try_from(self.world.now.wall_ms - assigned_ms).unwrap_or(u64::MAX);
-        // Who comes first into an empty group has nothing to read until then.
+        // Do not delay the first member of an empty group, which would be idle.
         !self.group.target.is_empty() && assigned_ms != 0 && since_ms < interval_ms
     }
 }
 
-/// Members with the same subscription by names and by an expression.
+/// A subscription: topic names and an optional regular expression.
 type Subscription<'a> = (&'a BTreeSet<Str>, Option<&'a Str>);
 
 fn targets(

@@ -1,4 +1,4 @@
-//! Which members may commit and read offsets.
+//! Validation of offset commits and fetches.
 //!
 //! ConsumerGroupDescribe.
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -12,24 +12,26 @@ use super::member::{LEAVING, Member, Profile, Progress};
 use super::topics::Topics;
 use crate::assignors::Partitions;
 
-/// A consumer group as its records say.
+/// The persisted state of a consumer group.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ConsumerGroup {
-    /// Grows with every change that needs a new target assignment.
+    /// Incremented by every change that requires a new target assignment.
     pub epoch: i32,
-    /// Kafka's hash of the topics that it subscribes to.
+    /// Kafka's hash of the subscribed topics.
     pub metadata_hash: i64,
-    /// The epoch that the target assignment was made for.
+    /// The group epoch of the target assignment.
     pub assignment_epoch: i32,
-    /// When that was, milliseconds since 1970; 0: at no time that matters. The last member leaves an assignment for nobody.
+    /// Time of the target assignment in Unix milliseconds, or 0 if irrelevant. An empty assignment
+    /// is written when the last member leaves.
     pub assigned_ms: i64,
-    /// By id.
+    /// Members by id.
     pub members: BTreeMap<Str, Member>,
-    /// What each member is to have.
+    /// Target assignments by member id.
     pub target: BTreeMap<Str, Partitions>,
-    /// What the members' regular expressions match.
+    /// Resolved regular expressions.
     pub matches: BTreeMap<Str, Matches>,
-    /// Kafka before 4.1 has written the topics down in a record of their own; it is deleted with the next change.
+    /// Whether a partition metadata record from Kafka before 4.1 exists. The next change deletes
+    /// it.
     pub has_old_metadata: bool,
     /// Group instance id → member id.
     pub(super) instances: HashMap<Str, Str>,
@@ -37,26 +39,25 @@ pub struct ConsumerGroup {
     pub(super) counts: Counts,
 }
 
-/// What a regular expression matches.
+/// The topics that match a regular expression.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Matches {
     pub topics: BTreeSet<Str>,
-    /// The offset in the metadata log up to which topics were looked at.
+    /// The metadata log offset at which the expression was resolved.
     pub version: i64,
-    /// When, milliseconds since 1970.
+    /// Resolution time in Unix milliseconds.
     pub looked_ms: i64,
 }
 
-/// How many members want something; none is 0.
+/// Member counts. Zero counts are not stored.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Counts {
     /// Topics, by name.
     pub(super) topics: BTreeMap<Str, usize>,
     pub(super) regexes: BTreeMap<Str, usize>,
     pub(super) assignors: BTreeMap<Str, usize>,
-    /// Members with the classic protocol.
     pub(super) classic: usize,
-    /// What these support.
+    /// Protocols supported by the classic members.
     pub(super) protocols: BTreeMap<Str, usize>,
 }
 
@@ -65,16 +66,16 @@ pub(super) struct Counts {
 pub enum ConsumerState {
     /// No members; may have committed offsets.
     Empty,
-    /// A change waits for a new target assignment.
+    /// A new target assignment is pending.
     Assigning,
-    /// Members are on their way to the target.
+    /// Members are converging on the target assignment.
     Reconciling,
-    /// All members have what they are to have.
+    /// All members have reached the target assignment.
     Stable,
 }
 
 impl ConsumerState {
-    /// Kafka's name for it.
+    /// Returns Kafka's name for the state.
     pub fn name(self) -> &'static str {
         match self {
             Self::Empty => "Empty",
@@ -85,11 +86,11 @@ impl ConsumerState {
     }
 }
 
-/// `AuthorizedOperations` when nobody has asked for them.
+/// Value of `AuthorizedOperations` when not requested.
 const NOT_ASKED: i32 = i32::MIN;
 
 impl ConsumerGroup {
-    /// Looks at all members.
+    /// Computes the state by scanning all members.
     pub fn state(&self) -> ConsumerState {
         let reached = |member: &Member| member.progress.has_reached(self.assignment_epoch);
         if self.members.is_empty() {
@@ -103,30 +104,29 @@ impl ConsumerGroup {
         }
     }
 
-    /// Since when it has had no members, milliseconds since 1970, as far as that is known.
+    /// Returns when the group became empty, in Unix milliseconds, if known.
     pub(crate) fn empty_since_ms(&self) -> Option<i64> {
         Some(self.assigned_ms).filter(|ms| self.members.is_empty() && *ms != 0)
     }
 
-    /// The topics that its members subscribe to, by name or by an expression, ascending.
+    /// Returns the topics subscribed by name or regular expression, sorted.
     pub fn topics(&self) -> BTreeSet<&Str> {
         let matched = self.matches.values().flat_map(|matches| &matches.topics);
         self.counts.topics.keys().chain(matched).collect()
     }
 
-    /// The same, as soon as it is known: members say later what they want, and what an expression matches has to be found out.
+    /// Returns the subscribed topics, or `None` while a subscription is missing or unresolved.
     pub(crate) fn known_topics(&self) -> Option<BTreeSet<Str>> {
         let is_known = self.counts.regexes.keys().all(|regex| self.matches.contains_key(regex));
         let topics = self.topics();
         (is_known && !topics.is_empty()).then(|| topics.into_iter().cloned().collect())
     }
 
-    /// The member with this instance id.
     pub(super) fn instance(&self, instance_id: &str) -> Option<(&Str, &Member)> {
         self.members.get_key_value(self.instances.get(instance_id)?)
     }
 
-    /// The `serverAssignor` that most members ask for; of several the first by name.
+    /// Returns the most requested `serverAssignor`, breaking ties by name.
     pub(super) fn wanted_assignor(&self) -> Option<&Str> {
         let most = self.counts.assignors.values().max()?;
         self.counts.assignors.iter().find(|(_, count)| *count == most).map(|(name, _)| name)
@@ -138,7 +138,7 @@ impl ConsumerGroup {
             || matches.is_some_and(|matches| matches.topics.contains(topic))
     }
 
-    /// Does to a group what a record says; without a group nothing is there to delete.
+    /// Applies a record. Tombstones for a missing group are ignored.
     pub(crate) fn apply(group: &mut Option<Self>, change: &Change) {
         match change {
             Change::Group(None) => *group = None,
@@ -177,7 +177,7 @@ impl ConsumerGroup {
                 self.take(id);
             }
             Change::Progress(id, progress) => {
-                // Without its progress a member has left: the next record deletes it.
+                // A member without an assignment record has left. The next record deletes it.
                 let progress = progress.clone();
                 match self.members.get_mut(id) {
                     Some(member) => {
@@ -217,11 +217,11 @@ impl ConsumerGroup {
         self.members.insert(id.clone(), member);
     }
 
-    /// Whether a member may commit offsets of these partitions. One that has not heard of its new epoch yet may, for partitions that it had
-    /// before and has not given back.
+    /// Validates an offset commit. A stale epoch is accepted for partitions that the member owned
+    /// then and has not revoked.
     ///
     /// # Errors
-    /// [`ErrorCode::STALE_MEMBER_EPOCH`] and others: why not.
+    /// If the member may not commit, for example [`ErrorCode::STALE_MEMBER_EPOCH`].
     pub(crate) fn check_commit(
         &self,
         (member_id, epoch): (&str, i32),
@@ -229,7 +229,7 @@ impl ConsumerGroup {
         mut partitions: impl Iterator<Item = (Uuid, i32)>,
     ) -> Result<(), ErrorCode> {
         if epoch < 0 && self.members.is_empty() {
-            // An administrator, or a consumer that assigns itself.
+            // An admin client, or a consumer with manual assignment.
             return Ok(());
         }
         let member = self.members.get(member_id).ok_or(ErrorCode::UNKNOWN_MEMBER_ID)?;
@@ -246,7 +246,7 @@ impl ConsumerGroup {
         Err(stale(member))
     }
 
-    /// Whether a member may read the group's offsets. Who does not say that it is one may.
+    /// Validates an offset fetch. Requests without a member id are allowed.
     ///
     /// # Errors
     /// As [`ConsumerGroup::check_commit`].
@@ -259,7 +259,7 @@ impl ConsumerGroup {
         if epoch == member.progress.epoch { Ok(()) } else { Err(stale(member)) }
     }
 
-    /// The group for ConsumerGroupDescribe. `assignor` is that of groups whose members do not ask for one.
+    /// Describes the group. `assignor` is the default if no member requests one.
     pub(crate) fn describe(
         &self,
         id: &Str,
@@ -300,7 +300,7 @@ impl ConsumerGroup {
     }
 }
 
-/// Who has a partition, or has not given it back yet.
+/// The owner of each partition, including those pending revocation.
 type Owners = HashMap<(Uuid, i32), Str>;
 
 fn own(owners: &mut Owners, id: &Str, progress: &Progress) {
@@ -338,27 +338,26 @@ impl Counts {
     }
 }
 
-/// What one record says about a consumer group; `None` is a tombstone.
+/// A change to a consumer group, stored as one record. `None` is a tombstone.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Change {
-    /// The group's epoch and the hash of its topics. Without them there is no group.
+    /// The group epoch and metadata hash. The group exists only if these do.
     Group(Option<(i32, i64)>),
-    /// Whether there is a record of the group's topics as Kafka wrote it before 4.1.
+    /// Whether a partition metadata record from Kafka before 4.1 exists.
     OldMetadata(bool),
-    /// The epoch of the target assignment, and when that was made.
+    /// The epoch and timestamp of the target assignment.
     Assignment(Option<(i32, i64)>),
-    /// What a member is to have.
+    /// A member's target assignment.
     Target(Str, Option<Partitions>),
-    /// What a regular expression matches.
+    /// The topics that match a regular expression.
     Matches(Str, Option<Matches>),
-    /// What a member says about itself.
+    /// A member's metadata.
     Profile(Str, Option<Box<Profile>>),
-    /// How far a member has come.
+    /// A member's current assignment.
     Progress(Str, Option<Progress>),
 }
 
 impl Change {
-    /// Whether it only deletes something.
     pub(super) fn is_tombstone(&self) -> bool {
         matches!(
             self,
@@ -374,18 +373,17 @@ impl Change {
 }
 
 impl Progress {
-    /// That of a member of which only the last record is still to be deleted.
+    /// Returns the state of a departed member whose last tombstone is still pending.
     pub(super) fn left() -> Self {
         Self { epoch: LEAVING, previous_epoch: LEAVING, ..Self::default() }
     }
 }
 
-/// Clients of the classic protocol know the error by another code.
 fn stale(member: &Member) -> ErrorCode {
     if member.is_classic() { ErrorCode::ILLEGAL_GENERATION } else { ErrorCode::STALE_MEMBER_EPOCH }
 }
 
-/// Topics that were deleted are left out: they have no name any more.
+/// Converts an assignment, omitting deleted topics because their names are unknown.
 fn assignment<'a>(
     partitions: impl Iterator<Item = (&'a Uuid, Vec<i32>)>,
     topics: &dyn Topics,
@@ -402,7 +400,6 @@ fn assignment<'a>(
     Assignment { topic_partitions: names.into_values().collect() }
 }
 
-/// The answer for a group that there is not.
 pub(crate) fn no_group(id: &Str) -> DescribedGroup {
     DescribedGroup {
         error_code: ErrorCode::GROUP_ID_NOT_FOUND.0,

@@ -1,6 +1,6 @@
-//! ConsumerGroupHeartbeat of a member that joins or stays.
+//! Handles ConsumerGroupHeartbeat for new and existing members.
 //!
-//! Who sends a heartbeat, and whether it may.
+//! Heartbeat validation and member admission.
 
 use protocol::messages::consumer_group_heartbeat_request::TopicPartitions as OwnedPartitions;
 use protocol::messages::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
@@ -15,19 +15,19 @@ use super::reconcile::Step;
 use crate::assignors::{Assignor, Partitions};
 use crate::timers::Timer;
 
-/// A ConsumerGroupHeartbeat request with what the connection says about its sender.
+/// A ConsumerGroupHeartbeat request and its connection context.
 #[derive(Debug, Clone, Default)]
 pub struct ConsumerHeartbeat {
     pub request: ConsumerGroupHeartbeatRequest,
-    /// Of the request.
+    /// The request version.
     pub version: i16,
-    /// The id that a member gets which brings none (version 0).
+    /// The id to assign if the request has none (version 0).
     pub fresh_member_id: Str,
     pub client_id: Str,
     pub client_host: Str,
 }
 
-/// From this version on consumers make their member ids themselves.
+/// First version in which consumers generate their member ids.
 const OWN_MEMBER_IDS: i16 = 1;
 
 pub(crate) const NO_MEMBER: Refusal =
@@ -41,10 +41,10 @@ const FENCED: Refusal = Refusal(
     "The member epoch does not match. The member must abandon its partitions and rejoin.",
 );
 
-/// Whether a request says what it must.
+/// Validates a heartbeat request.
 ///
 /// # Errors
-/// What is wrong with it.
+/// If a field is missing or invalid.
 pub(crate) fn check(beat: &ConsumerHeartbeat, assignors: &[Assignor]) -> Result<(), Refusal> {
     let request = &beat.request;
     let epoch = request.member_epoch;
@@ -89,7 +89,7 @@ fn check_join(request: &ConsumerGroupHeartbeatRequest) -> Result<(), Refusal> {
     if request.topic_partitions.as_ref().is_none_or(|owned| !owned.is_empty()) {
         return invalid("A member that joins must not have any TopicPartitions.");
     }
-    // Both may be empty: the member wants nothing yet.
+    // Both may be empty if the member has no subscription yet.
     if request.subscribed_topic_names.is_none() && request.subscribed_topic_regex.is_none() {
         return invalid(
             "A member that joins must give SubscribedTopicNames or SubscribedTopicRegex.",
@@ -99,10 +99,10 @@ fn check_join(request: &ConsumerGroupHeartbeatRequest) -> Result<(), Refusal> {
 }
 
 impl Edit<'_> {
-    /// A member joins, or says that it lives.
+    /// Handles a join or a regular heartbeat.
     ///
     /// # Errors
-    /// Whatever has changed until then must be undone.
+    /// If the request is rejected. The caller must roll back partial changes.
     pub(crate) fn heartbeat(
         &mut self,
         beat: &ConsumerHeartbeat,
@@ -110,7 +110,7 @@ impl Edit<'_> {
         let request = &beat.request;
         let id = self.admit(beat)?;
         let epoch = |this: &Self| this.group.members.get(&id).map(|member| member.progress.epoch);
-        // The answer with the member's epoch was lost, or it has forgotten everything.
+        // The response with the member epoch was lost, or the member reset its state.
         let knows_less = epoch(self).is_none_or(|epoch| epoch != request.member_epoch);
         let has_new_subscription = self.update_profile(&id, beat);
         self.look_for_matches();
@@ -124,7 +124,7 @@ impl Edit<'_> {
         self.touch(&id);
         let member = self.group.members.get(&id);
         let progress = member.map(|member| &member.progress);
-        // A member that does not know everything any more says everything.
+        // A member that lost its state sends a full request.
         let is_full = request.rebalance_timeout_ms != -1
             && (request.subscribed_topic_names.is_some()
                 || request.subscribed_topic_regex.is_some())
@@ -141,7 +141,6 @@ impl Edit<'_> {
         })
     }
 
-    /// The member's session begins anew.
     pub(crate) fn touch(&mut self, id: &Str) {
         if let Some(member) = self.group.members.get(id) {
             let session_ms = session_timeout_ms(member, self.world.configs, self.id);
@@ -150,7 +149,7 @@ impl Edit<'_> {
         }
     }
 
-    /// Takes over what a member says about itself; whether it subscribes to other topics than before.
+    /// Updates the member's metadata. Returns whether its subscription changed.
     fn update_profile(&mut self, id: &Str, beat: &ConsumerHeartbeat) -> bool {
         let before = self.group.members.get(id);
         if before.is_some_and(|before| !says_anything(beat, before)) {
@@ -181,7 +180,7 @@ impl Edit<'_> {
         if has_new_regex {
             self.forget_unused();
         }
-        // What a new expression matches is not known yet: a new target is made when it is.
+        // A new expression triggers a new target only once it is resolved.
         let is_known =
             profile.regex.as_ref().is_none_or(|regex| self.group.matches.contains_key(regex));
         let needs_epoch = has_new_names
@@ -194,7 +193,7 @@ impl Edit<'_> {
         has_new_names || has_new_regex
     }
 
-    /// Takes a member one step further; whether it may read other partitions then.
+    /// Advances the member's reconciliation. Returns whether its assignment changed.
     pub(super) fn reconcile(
         &mut self,
         id: &Str,
@@ -235,7 +234,8 @@ impl Edit<'_> {
         Ok(has_new_assignment)
     }
 
-    /// Lets a member in, or finds it; gives its id. A static member that comes back takes the place of the one before it.
+    /// Adds or finds a member and returns its id. A rejoining static member replaces its
+    /// predecessor.
     pub(super) fn admit(&mut self, beat: &ConsumerHeartbeat) -> Result<Str, Refusal> {
         let request = &beat.request;
         let instance = request.instance_id.as_deref();
@@ -249,7 +249,7 @@ impl Edit<'_> {
             if request.member_id.is_empty() { &beat.fresh_member_id } else { &request.member_id };
         let id = Str::copy(id);
         match instance.and_then(|instance| self.group.instance(instance)) {
-            // It has not got the answer to its first heartbeat, or was told to join again.
+            // The first heartbeat response was lost, or the member was told to rejoin.
             Some((before, _)) if *before == id => {}
             Some((before, member)) => {
                 if member.progress.epoch != AWAY && !member.is_classic() {
@@ -276,7 +276,7 @@ impl Edit<'_> {
         Err(Refusal(ErrorCode::GROUP_MAX_SIZE_REACHED, message))
     }
 
-    /// The member of this id, which must also be the one of this instance id, if there is one.
+    /// Looks up a member and checks its instance id, if one is given.
     pub(super) fn find(
         &self,
         id: &str,
@@ -295,7 +295,7 @@ impl Edit<'_> {
         }
     }
 
-    /// Gives a static member's place, with its partitions, to the one that comes back under another id.
+    /// Transfers a static member's state and partitions to its new member id.
     pub(super) fn replace(&mut self, before: &Str, id: &Str) {
         let Some(member) = self.group.members.get(before).cloned() else { return };
         let target = self.group.target.get(before).cloned().unwrap_or_default();
@@ -307,10 +307,10 @@ impl Edit<'_> {
         self.make(Change::Progress(id.clone(), Some(progress)));
     }
 
-    /// A member leaves, for good or for a while.
+    /// Handles a permanent or temporary leave.
     ///
     /// # Errors
-    /// Nothing has changed.
+    /// If the request is rejected. The group is unchanged.
     pub(crate) fn leave(&mut self, request: &ConsumerGroupHeartbeatRequest) -> Result<(), Refusal> {
         let (id, member) = self.find(&request.member_id, request.instance_id.as_deref())?;
         let id = id.clone();
@@ -318,7 +318,8 @@ impl Edit<'_> {
             self.remove(&[id]);
             return Ok(());
         }
-        // Its partitions wait for it until its session is over. It may commit them in whichever epoch it comes back.
+        // Reserve its partitions until the session expires. It may commit them in any epoch after
+        // it rejoins.
         let mut assigned: Owned = member.progress.assigned.clone();
         assigned.values_mut().flat_map(|topic| topic.values_mut()).for_each(|epoch| *epoch = 0);
         let progress =
@@ -331,7 +332,7 @@ impl Edit<'_> {
     }
 }
 
-/// Whether a heartbeat may say anything about its member that is not known.
+/// Returns whether the heartbeat may change the member's metadata.
 fn says_anything(beat: &ConsumerHeartbeat, known: &Member) -> bool {
     let request = &beat.request;
     request.instance_id.as_ref().is_some_and(|id| known.profile.instance_id.as_ref() != Some(id))
@@ -362,7 +363,7 @@ fn profile(beat: &ConsumerHeartbeat, before: Option<&Profile>) -> Profile {
             || before.topics.clone(),
             |topics| topics.iter().map(|topic| Str::copy(topic)).collect(),
         ),
-        // An empty one ends the subscription by an expression.
+        // An empty expression clears the regex subscription.
         regex: newer(&request.subscribed_topic_regex, &before.regex).filter(|r| !r.is_empty()),
         rebalance_timeout_ms: match request.rebalance_timeout_ms {
             -1 => before.rebalance_timeout_ms,
@@ -383,13 +384,13 @@ fn assignment(owned: &Owned) -> Vec<TopicPartitions> {
         .collect()
 }
 
-/// The answer to a client whose group this broker cannot serve now.
+/// Builds the response for a group that this broker cannot currently serve.
 pub fn unserved_consumer(error: ErrorCode) -> ConsumerGroupHeartbeatResponse {
     Refusal(error, error.message()).response()
 }
 
-/// A member that has not got the answer with its new epoch comes once more with the one before. It has nothing then that the answer would
-/// have taken from it.
+/// Checks the member epoch. The previous epoch is accepted, since a response may be lost, provided
+/// the member owns no revoked partitions.
 fn check_epoch(
     member: &Member,
     epoch: i32,

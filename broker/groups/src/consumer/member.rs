@@ -3,12 +3,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use protocol::{Str, Uuid};
 
-/// Partitions by topic, each with the group's epoch in which the member got it. No topic is empty.
+/// Partitions by topic, each with its assignment epoch. No topic is empty.
 pub type Owned = BTreeMap<Uuid, BTreeMap<i32, i32>>;
 
-/// The epoch of a member that has left, and the one with which it leaves.
+/// The epoch of a member that is leaving or has left.
 pub const LEAVING: i32 = -1;
-/// That of a static member which will come back.
+/// The epoch of a static member that has left temporarily.
 pub const AWAY: i32 = -2;
 
 /// A member of a consumer group.
@@ -18,26 +18,26 @@ pub struct Member {
     pub progress: Progress,
 }
 
-/// What a member says about itself.
+/// Metadata reported by a member.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Profile {
-    /// Static members (KIP-345) have one.
+    /// Set for static members (KIP-345).
     pub instance_id: Option<Str>,
     pub rack_id: Option<Str>,
     pub client_id: Str,
     pub client_host: Str,
     /// Topics that it subscribes to by name.
     pub topics: BTreeSet<Str>,
-    /// A regular expression for the names of more topics; never empty.
+    /// The regex subscription. Never empty.
     pub regex: Option<Str>,
     pub rebalance_timeout_ms: i32,
-    /// The `serverAssignor` that it wants.
+    /// The requested `serverAssignor`.
     pub assignor: Option<Str>,
-    /// Of a member that uses the classic protocol, while its group changes from one protocol to the other.
+    /// Set for classic protocol members during a migration.
     pub classic: Option<Classic>,
 }
 
-/// What a member that uses the classic protocol says besides.
+/// Additional metadata of a classic protocol member.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Classic {
     pub session_timeout_ms: i32,
@@ -45,41 +45,41 @@ pub struct Classic {
     pub protocols: Vec<(Str, Bytes)>,
 }
 
-/// How far a member has come towards its target.
+/// A member's current assignment and reconciliation state.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Progress {
-    /// The epoch that its next heartbeat has.
+    /// The epoch expected in the next heartbeat.
     pub epoch: i32,
-    /// The one before: it may not have got the answer with the new one.
+    /// The previous epoch, in case the response with the new one was lost.
     pub previous_epoch: i32,
     pub state: MemberState,
-    /// What it may read.
+    /// Assigned partitions.
     pub assigned: Owned,
-    /// What it must give back before anything else; nobody else gets it until then.
+    /// Partitions pending revocation. They cannot be reassigned yet.
     pub revoking: Owned,
 }
 
-/// What a member waits for.
+/// A member's reconciliation state.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum MemberState {
-    /// Nothing: it has what the target of its epoch says.
+    /// The member has reached the target of its epoch.
     #[default]
     Stable,
-    /// It must give partitions back.
+    /// The member must revoke partitions.
     Unrevoked,
-    /// Others must give partitions back that it is to have.
+    /// The member is waiting for others to revoke partitions.
     Unreleased,
-    /// A later version of the broker wrote a state that this one does not know.
+    /// An unknown state written by a newer broker.
     Unknown,
 }
 
 impl Member {
-    /// Whether it uses the classic protocol.
+    /// Returns whether the member uses the classic protocol.
     pub fn is_classic(&self) -> bool {
         self.profile.classic.is_some()
     }
 
-    /// The epoch in which it got a partition that it may read, or has to give back.
+    /// Returns the assignment epoch of a partition that is assigned or pending revocation.
     pub fn assigned_in(&self, topic: &Uuid, partition: i32) -> Option<i32> {
         let epoch = |owned: &Owned| owned.get(topic)?.get(&partition).copied();
         epoch(&self.progress.assigned).or_else(|| epoch(&self.progress.revoking))
@@ -87,12 +87,12 @@ impl Member {
 }
 
 impl Progress {
-    /// Whether it has all of a target.
+    /// Returns whether the member is fully reconciled to `target_epoch`.
     pub(super) fn has_reached(&self, target_epoch: i32) -> bool {
         self.state == MemberState::Stable && self.epoch == target_epoch
     }
 
-    /// Everything that nobody else may have meanwhile.
+    /// Returns the partitions that are assigned or pending revocation.
     pub(super) fn partitions(&self) -> impl Iterator<Item = (Uuid, i32)> {
         let owned = self.assigned.iter().chain(&self.revoking);
         owned

@@ -3,20 +3,20 @@ use super::member::{AWAY, MemberState};
 use super::settings::ConsumerConfigs;
 use crate::timers::{Timer, Timers};
 
-/// What a coordinator knows about a group that the log does not say, and the next coordinator can do without.
+/// Transient group state that need not survive a coordinator failover.
 #[derive(Debug, Default)]
 pub(crate) struct Memory {
     pub(crate) timers: Timers,
-    /// The topics that the group's hash was last compared with.
+    /// The topics version at the last check of the metadata hash.
     pub(super) topics_version: Option<u64>,
-    /// Whether it is being found out what the group's expressions match.
+    /// Whether regex resolution is in progress.
     pub(crate) is_matching: bool,
-    /// With so many members the group could not change back to the classic protocol: its partition takes no batch of that size.
+    /// The member count at which a downgrade failed because its batch was too large.
     pub(crate) too_many: Option<usize>,
 }
 
 impl Memory {
-    /// Begins sessions for members that have none: the group was read back from the log.
+    /// Starts missing session timers after the group is loaded from the log.
     pub(crate) fn resume(
         &mut self,
         id: &str,
@@ -31,7 +31,7 @@ impl Memory {
                 let session_ms = session_timeout_ms(member, configs, id);
                 self.timers.set(member_id, Timer::Session, now_ms + session_ms);
             }
-            // One that is away has nothing to give back any more.
+            // A static member that has left has nothing to revoke.
             let is_revoking =
                 member.progress.state == MemberState::Unrevoked && member.progress.epoch != AWAY;
             if is_revoking
@@ -45,7 +45,7 @@ impl Memory {
     }
 }
 
-/// How long a member may be silent. Members with the classic protocol say so themselves.
+/// Returns the member's session timeout. Classic members specify their own.
 pub(crate) fn session_timeout_ms(
     member: &super::member::Member,
     configs: &ConsumerConfigs,

@@ -1,24 +1,26 @@
-//! Consumer groups of the new protocol (KIP-848): members send heartbeats, and the coordinator decides who reads what.
+//! Consumer groups (KIP-848): members send heartbeats and the coordinator assigns partitions.
 //!
 //! ```text
 //!  a change (members, subscriptions, topics) ──▶ group epoch ──▶ target assignment ──▶ each member goes there by its own heartbeats
 //! ```
 //!
-//! | module | what |
+//! | module | purpose |
 //! |---|---|
-//! | [`group`] | a group as its records say: they are the only way to change it |
-//! | [`edit`] | a decision, with the records that say it |
+//! | [`group`] | persisted state, changed only by applying records |
+//! | [`edit`] | an update and its records |
 //! | [`heartbeat`] | the steps of a heartbeat |
-//! | [`classic`] | members that still use the classic protocol, while a group changes from one to the other |
-//! | [`reconcile`] | how a member goes towards its target |
+//! | [`classic`] | classic protocol members during a migration |
+//! | [`reconcile`] | convergence on the target assignment |
 //! | [`record`] | Kafka's formats |
 //!
 //! # Invariants
-//! - A partition has one owner: nobody gets it before its owner has said that it gave it back, or is out of the group.
-//! - What a member is told is committed.
-//! - A request that is refused has changed nothing.
+//! - A partition is reassigned only after its owner acknowledges the revocation or leaves the
+//!   group.
+//! - Responses contain only committed state.
+//! - A rejected request has no effect.
 //!
-//! Source: Kafka's `GroupMetadataManager`, `CurrentAssignmentBuilder` and `TargetAssignmentBuilder`; KIP-848, KIP-345, KIP-1101.
+//! Source: Kafka's `GroupMetadataManager`, `CurrentAssignmentBuilder` and
+//! `TargetAssignmentBuilder`; KIP-848, KIP-345, KIP-1101.
 
 mod classic;
 mod edit;
@@ -48,23 +50,21 @@ pub(crate) use heartbeat::{NO_MEMBER, UNKNOWN_STATE, check};
 pub(crate) use memory::Memory;
 pub(crate) use topics::{NoTopics, hash as topics_hash};
 
-/// A group as its coordinator holds it.
 #[derive(Debug, Default)]
 pub(crate) struct Consumer {
-    /// As the log says: decisions are made with it.
+    /// The state at the log end, on which updates are based.
     pub(crate) latest: Option<ConsumerGroup>,
-    /// As far as that is committed: the next coordinator will know it too, so it may be shown.
+    /// The committed state, which survives failover and is visible to clients.
     pub(crate) committed: Option<ConsumerGroup>,
     pub(crate) memory: Memory,
 }
 
 impl Consumer {
-    /// Whether nothing is left of it.
     pub(crate) fn is_gone(&self) -> bool {
         self.latest.is_none() && self.committed.is_none()
     }
 
-    /// Whether what a member knows of itself is committed.
+    /// Returns whether the member's latest state is committed.
     pub(crate) fn is_committed(&self, member_id: &str) -> bool {
         let latest = self.latest.as_ref().and_then(|group| group.members.get(member_id));
         let committed = self.committed.as_ref().and_then(|group| group.members.get(member_id));
@@ -73,12 +73,12 @@ impl Consumer {
 }
 
 impl ConsumerGroup {
-    /// Whether there are members, and none of them uses the new protocol.
+    /// Returns whether the group is non-empty and has only classic members.
     pub(crate) fn is_classic(&self) -> bool {
         !self.members.is_empty() && self.counts.classic == self.members.len()
     }
 
-    /// What must be written to forget a group with its members.
+    /// Returns the tombstones that delete the group and its members.
     pub(crate) fn tombstones(&self, id: &Str) -> Result<Vec<KeyValue>, EncodeError> {
         self.removal().iter().map(|change| record::write(id, change)).collect()
     }

@@ -1,5 +1,5 @@
-//! One step of a member towards its target: first it gives back what it must not have any more, then it gets what others have given
-//! back. Nobody gets a partition that somebody else still has.
+//! Reconciles a member with its target. It first revokes partitions, then receives those released
+//! by others, so a partition never has two owners.
 //!
 //! ```text
 //!                  ┌──────── has given everything back ────────┐
@@ -15,14 +15,15 @@ use protocol::{ErrorCode, Uuid};
 use super::member::{MemberState, Owned, Progress};
 use crate::assignors::Partitions;
 
-/// What a step depends on.
+/// Inputs to a reconciliation step.
 pub(super) struct Step<'a> {
     pub(super) progress: &'a Progress,
     pub(super) target_epoch: i32,
     pub(super) target: &'a Partitions,
-    /// What the member says that it has; `None`: nothing new.
+    /// The partitions that the member reports, or `None` if unchanged.
     pub(super) owned: Option<&'a Partitions>,
-    /// Whether the member has just changed its subscription: it must not wait for a new target to give back topics.
+    /// Whether the subscription just changed. Unsubscribed topics are revoked without waiting for a
+    /// new target.
     pub(super) has_new_subscription: bool,
     pub(super) is_subscribed: &'a dyn Fn(&Uuid) -> bool,
     /// Whether no other member has a partition.
@@ -30,7 +31,7 @@ pub(super) struct Step<'a> {
 }
 
 impl Step<'_> {
-    /// How far the member is then; `None`: where it was.
+    /// Returns the member's next state, or `None` if unchanged.
     ///
     /// # Errors
     /// [`ErrorCode::FENCED_MEMBER_EPOCH`]: it must give up everything and join again.
@@ -54,7 +55,7 @@ impl Step<'_> {
         Ok(next.filter(|next| next != self.progress))
     }
 
-    /// Whether the member may still read any of these.
+    /// Returns whether the member may still own any partition in `revoked`.
     fn still_has(&self, revoked: &Owned) -> bool {
         let Some(owned) = self.owned else { return true };
         owned.iter().any(|(topic, partitions)| {
@@ -86,7 +87,7 @@ impl Step<'_> {
         self.at(self.target_epoch, state, assigned, Owned::new())
     }
 
-    /// Takes back the topics that the member does not want any more, whatever else it waits for.
+    /// Revokes unsubscribed topics regardless of the member's state.
     fn without_unsubscribed(&self) -> Option<Progress> {
         let (assigned, more) = self.split(|_, _| true);
         if more.is_empty() {
@@ -104,7 +105,7 @@ impl Step<'_> {
         })
     }
 
-    /// What the member keeps of the assigned partitions, and what not.
+    /// Splits the assigned partitions into retained and revoked.
     fn split(&self, keeps: impl Fn(&Uuid, i32) -> bool) -> (Owned, Owned) {
         let (mut kept, mut lost) = (Owned::new(), Owned::new());
         for (topic, partitions) in &self.progress.assigned {
@@ -123,7 +124,7 @@ impl Step<'_> {
     }
 
     fn at(&self, epoch: i32, state: MemberState, assigned: Owned, revoking: Owned) -> Progress {
-        // As long as the member has not said that it knows its epoch, it may come with the one before.
+        // The previous epoch stays valid until the member acknowledges the current one.
         let previous_epoch = if epoch == self.progress.epoch {
             self.progress.previous_epoch
         } else {

@@ -1,4 +1,5 @@
-//! Kafka's records of consumer groups in `__consumer_offsets` (`ConsumerGroup…Key`, `ConsumerGroup…Value`).
+//! Kafka's records of consumer groups in `__consumer_offsets` (`ConsumerGroup…Key`,
+//! `ConsumerGroup…Value`).
 
 use bytes::Bytes;
 use protocol::messages::consumer_group_current_member_assignment_value::TopicPartitions;
@@ -29,7 +30,6 @@ use crate::record::{KeyValue, decode_versioned, encode};
 /// The only version of every key and value.
 pub(crate) const VERSION: i16 = 0;
 
-/// The record that says this about a group.
 pub(crate) fn write(group: &Str, change: &Change) -> Result<KeyValue, EncodeError> {
     let group_id = group.clone();
     let member = |id: &Str| (group_id.clone(), id.clone());
@@ -76,7 +76,7 @@ pub(crate) fn write(group: &Str, change: &Change) -> Result<KeyValue, EncodeErro
     }
 }
 
-/// A record of a consumer group or a streams group.
+/// Encodes a consumer group or streams group record.
 pub(crate) fn record<K: Message, V: Message>(
     kind: i16,
     key: &K,
@@ -86,7 +86,7 @@ pub(crate) fn record<K: Message, V: Message>(
     Ok((encode(kind, key, VERSION)?, value))
 }
 
-/// What a record says, and about which group; `None`: it is no record of a consumer group.
+/// Decodes a record into a group id and a change. Returns `None` for other record types.
 pub(crate) fn read(
     key: &Bytes,
     value: Option<&Bytes>,
@@ -194,7 +194,7 @@ fn profile(value: &ProfileValue) -> Profile {
         client_id: Str::copy(&value.client_id),
         client_host: Str::copy(&value.client_host),
         topics: value.subscribed_topic_names.iter().map(|topic| Str::copy(topic)).collect(),
-        // Kafka writes an empty one for members that have none.
+        // Kafka writes an empty string for no expression.
         regex: copy(&value.subscribed_topic_regex).filter(|regex| !regex.is_empty()),
         rebalance_timeout_ms: value.rebalance_timeout_ms,
         assignor: copy(&value.server_assignor),
@@ -223,7 +223,7 @@ fn owned_value(owned: &Owned) -> Vec<TopicPartitions> {
 }
 
 fn progress(value: &ProgressValue) -> Progress {
-    // Kafka before 4.2 did not say in which epoch a partition was assigned; it cannot have been after the member's.
+    // Kafka before 4.2 stored no assignment epochs. The member epoch is an upper bound.
     let epoch = value.member_epoch.max(0);
     let owned = |topics: &[TopicPartitions]| {
         let topic = |topic: &TopicPartitions| {

@@ -5,24 +5,24 @@ use protocol::Str;
 
 use crate::assignors::Assignor;
 
-/// Which groups may change their protocol while they have members (`group.consumer.migration.policy`).
+/// The allowed online protocol migrations (`group.consumer.migration.policy`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Migration {
     Disabled,
-    /// From the classic protocol to the new one.
+    /// From the classic to the consumer protocol.
     Upgrade,
-    /// Back from it.
+    /// From the consumer to the classic protocol.
     Downgrade,
     Bidirectional,
 }
 
 impl Migration {
-    /// Whether a classic group may become one of the new protocol.
+    /// Returns whether a classic group may become a consumer group.
     pub fn upgrades(self) -> bool {
         matches!(self, Self::Upgrade | Self::Bidirectional)
     }
 
-    /// The reverse.
+    /// Returns whether a consumer group may become a classic group.
     pub fn downgrades(self) -> bool {
         matches!(self, Self::Downgrade | Self::Bidirectional)
     }
@@ -33,21 +33,21 @@ impl Migration {
 pub struct ConsumerSettings {
     /// `session.timeout.ms`
     pub session_timeout_ms: i32,
-    /// `min.session.timeout.ms` to `max.session.timeout.ms`: what a group may set for itself.
+    /// `min.session.timeout.ms` to `max.session.timeout.ms`: bounds for group overrides.
     pub session_timeouts_ms: RangeInclusive<i32>,
     /// `heartbeat.interval.ms`
     pub heartbeat_interval_ms: i32,
     /// `min.heartbeat.interval.ms` to `max.heartbeat.interval.ms`
     pub heartbeat_intervals_ms: RangeInclusive<i32>,
-    /// `assignment.interval.ms`: how long a new target assignment waits after the last one, for more changes.
+    /// `assignment.interval.ms`: the minimum interval between target assignments.
     pub assignment_interval_ms: i32,
     /// `min.assignment.interval.ms` to `max.assignment.interval.ms`
     pub assignment_intervals_ms: RangeInclusive<i32>,
     /// `max.size`
     pub max_size: usize,
-    /// `assignors`: those that members may ask for; the first serves members that do not ask. Never empty.
+    /// `assignors`: the available assignors. The first is the default. Never empty.
     pub assignors: Vec<Assignor>,
-    /// `regex.refresh.interval.ms`: how long what an expression matches is relied on while no topic is created.
+    /// `regex.refresh.interval.ms`: how long matches are cached if no topic is created.
     pub regex_refresh_interval_ms: i64,
     /// `migration.policy`
     pub migration: Migration,
@@ -70,7 +70,7 @@ impl Default for ConsumerSettings {
     }
 }
 
-/// The configs that one group has of its own (configs of the resource type GROUP).
+/// Per-group overrides (resource type GROUP).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct GroupConfigs {
     /// `consumer.session.timeout.ms`
@@ -81,11 +81,11 @@ pub struct GroupConfigs {
     pub assignment_interval_ms: Option<i32>,
 }
 
-/// The settings of all groups, and what single groups have instead.
+/// Default settings and per-group overrides.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ConsumerConfigs {
     pub all: ConsumerSettings,
-    /// By id.
+    /// Overrides by group id.
     pub groups: HashMap<Str, GroupConfigs>,
 }
 
@@ -97,7 +97,7 @@ impl ConsumerConfigs {
         (default, allowed): (i32, &RangeInclusive<i32>),
     ) -> u64 {
         let own = self.groups.get(group_id).and_then(own);
-        // Limits that were narrowed later count for groups that were configured before.
+        // Clamp, because the bounds may have narrowed since the override was set.
         let ms = own.map_or(default, |own| own.max(*allowed.start()).min(*allowed.end()));
         u64::try_from(ms).unwrap_or(0)
     }

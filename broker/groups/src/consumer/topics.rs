@@ -6,7 +6,7 @@ use xxhash_rust::xxh3::Xxh3;
 /// The version of the hash that Kafka writes: its first byte.
 const HASH_VERSION: u8 = 0;
 
-/// A topic as groups need to know it.
+/// Topic metadata used by groups.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Topic {
     pub name: Str,
@@ -14,20 +14,20 @@ pub struct Topic {
     pub partitions: i32,
 }
 
-/// The topics that exist, at one moment of the cluster's metadata.
+/// A snapshot of the cluster's topics.
 pub trait Topics: Debug + Send + Sync {
-    /// The topic of this name.
+    /// Looks up a topic by name.
     fn by_name(&self, name: &str) -> Option<Topic>;
 
-    /// The topic with this id.
+    /// Looks up a topic by id.
     fn by_id(&self, id: &Uuid) -> Option<Topic>;
 
-    /// The offset in the metadata log at which a topic was last created, or a later one: what an expression matched before may be
-    /// incomplete.
+    /// Returns a metadata log offset at or after the last topic creation. Older regex matches may
+    /// be incomplete.
     fn last_created(&self) -> i64;
 }
 
-/// There are none, or they are not known yet.
+/// An empty set of topics, also used before metadata is available.
 #[derive(Debug)]
 pub(crate) struct NoTopics;
 
@@ -45,8 +45,8 @@ impl Topics for NoTopics {
     }
 }
 
-/// Kafka's `MetadataHash` of the topics of these names, which ascend (KIP-1101): it differs when one of them was created, deleted or has
-/// got partitions. Racks are left out, as no assignor looks at them.
+/// Computes Kafka's `MetadataHash` (KIP-1101) over the sorted `names`. It changes when a topic is
+/// created, deleted or expanded. Racks are omitted because no assignor uses them.
 pub(crate) fn hash<'a>(names: impl Iterator<Item = &'a Str>, topics: &dyn Topics) -> i64 {
     let mut all = Xxh3::new();
     let mut is_empty = true;
@@ -60,7 +60,7 @@ pub(crate) fn hash<'a>(names: impl Iterator<Item = &'a Str>, topics: &dyn Topics
 fn topic_hash(topic: &Topic) -> u64 {
     let mut hash = Xxh3::new();
     hash.update(&[HASH_VERSION]);
-    // As Java has it: two numbers, written with their lowest byte first.
+    // Match Java: two little-endian longs.
     for half in topic.id.0.chunks(8) {
         let reversed: Vec<u8> = half.iter().rev().copied().collect();
         hash.update(&reversed);

@@ -1,6 +1,6 @@
-//! Decisions about consumer groups and streams groups: made in memory, written down, and answered when that is committed.
+//! Consumer and streams group updates: applied in memory, appended, and acknowledged on commit.
 //!
-//! The writes of a [`Coordinator`], from the decision to the answer.
+//! The write path of a [`Coordinator`].
 
 use protocol::{EncodeError, ErrorCode, Str};
 
@@ -14,18 +14,16 @@ use crate::streams::StreamsAnswer;
 use crate::timers::Due;
 use crate::transactional::TransactionalProducer;
 
-/// The records of one decision that are appended as one batch: a partition refuses larger ones. What a coordinator finds when only
-/// some of the batches were written is a group with an old target assignment, for which it makes a new one.
+/// Maximum batch size, since the partition rejects oversized batches. A partially written update
+/// leaves a stale target assignment, which the next coordinator recomputes.
 const MAX_BATCH_BYTES: usize = 512 * 1024;
 
-/// A decision about a consumer group.
 pub(super) struct Decision<R> {
     pub(super) result: Result<R, Refusal>,
     pub(super) changes: Vec<Change>,
     pub(super) question: Option<Vec<Str>>,
 }
 
-/// A member's answer that waits for records.
 #[derive(Debug)]
 pub(super) struct Reply<W> {
     pub(super) who: W,
@@ -35,7 +33,6 @@ pub(super) struct Reply<W> {
 }
 
 impl<W> Reply<W> {
-    /// The answer when what it says is not committed.
     fn refused(self, error: ErrorCode) -> Output<W> {
         let answer = match self.answer {
             Answer::Joined(answer) => Answer::Joined(JoinAnswer::error(answer.member_id, error)),
@@ -51,26 +48,31 @@ impl<W> Reply<W> {
     }
 }
 
-/// Names a write of one coordinator.
+/// Identifies a write within one coordinator.
 pub type WriteId = u64;
 
-/// Records that belong into one batch.
+/// Records to append as one batch.
 #[derive(Debug)]
 pub struct Write {
     pub id: WriteId,
     pub records: Vec<KeyValue>,
-    /// The batch belongs to the running transaction of this producer.
+    /// The producer whose open transaction includes the batch.
     pub producer: Option<TransactionalProducer>,
 }
 
-/// Why something is written.
 #[derive(Debug)]
 pub(super) enum Purpose<W> {
-    /// A group as it is.
-    Group { id: Str, persist: Persist },
-    /// Offsets that a member of a group commits.
-    Commit { id: Str, member_id: Str, who: W },
-    /// A decision about a consumer group or a streams group; the next batches of it are written when this one is in the log.
+    /// Classic group metadata.
+    Group {
+        id: Str,
+        persist: Persist,
+    },
+    Commit {
+        id: Str,
+        member_id: Str,
+        who: W,
+    },
+    /// A consumer or streams group update. Its remaining batches are appended after this one.
     Decision {
         id: Str,
         protocol: Protocol,
@@ -78,11 +80,10 @@ pub(super) enum Purpose<W> {
         rest: Vec<Vec<KeyValue>>,
         reverted: Option<Box<Reverted>>,
     },
-    /// Offsets that are committed within a transaction.
     Transactional(W),
-    /// Somebody deletes offsets, or a group.
+    /// A requested deletion of offsets or a group.
     Deletion(W),
-    /// Nobody waits for it.
+    /// Cleanup that needs no response.
     Expiry,
 }
 
@@ -91,7 +92,7 @@ impl<W> Coordinator<W> {
         self.shard.cells.get_mut(group_id)?.consumer.as_deref_mut()
     }
 
-    /// Makes a decision about a consumer group. A refusal leaves nothing of it.
+    /// Updates a consumer group, rolling back on error.
     pub(super) fn decide<R>(
         &mut self,
         group_id: &Str,
@@ -123,12 +124,12 @@ impl<W> Coordinator<W> {
         Decision { result, changes: Vec::new(), question: None }
     }
 
-    /// Makes a group what the log says it is.
+    /// Rolls a group back to its state in the log.
     pub(super) fn undo(&mut self, group_id: &Str, now: Now) {
         self.undo_to(group_id, &[], now);
     }
 
-    /// Makes a group what the log says it is, and then these changes of a consumer group.
+    /// Rolls a group back to its state in the log, then applies `changes`.
     pub(super) fn undo_to(&mut self, group_id: &Str, changes: &[Change], now: Now) {
         self.shard.undo(group_id);
         if let Some(consumer) = self.consumer(group_id) {
@@ -137,7 +138,7 @@ impl<W> Coordinator<W> {
         self.resume(group_id, now);
     }
 
-    /// Begins the sessions of members that have none: their group was read back from the log.
+    /// Starts missing session timers after the group is loaded from the log.
     pub(super) fn resume(&mut self, group_id: &Str, now: Now) {
         let Some(cell) = self.shard.cells.get_mut(group_id) else { return };
         if let Some(consumer) = &mut cell.consumer
@@ -152,7 +153,7 @@ impl<W> Coordinator<W> {
         }
     }
 
-    /// Writes a decision about a consumer group down, and answers when that is committed.
+    /// Appends a consumer group update and responds once it is committed.
     pub(super) fn write_decision(
         &mut self,
         group_id: &Str,
@@ -168,7 +169,7 @@ impl<W> Coordinator<W> {
         let (reverted, record) = self.revert(group_id, &mut changes, now).unzip();
         put_epoch_first(&mut changes);
         let records = changes.iter().map(|change| consumer::record::write(group_id, change));
-        // The last one is that of the classic group which the consumer group becomes with it.
+        // On a downgrade, the classic group's record comes last.
         let records = records.chain(record.map(Ok)).collect();
         out.extend(self.write_records(
             (group_id, Protocol::Consumer),
@@ -179,7 +180,7 @@ impl<W> Coordinator<W> {
         ));
     }
 
-    /// Writes the records of a decision about the group of this protocol; the decision is undone if they could not be encoded.
+    /// Appends an update's records, or rolls it back if encoding failed.
     pub(super) fn write_records(
         &mut self,
         (group_id, protocol): (&Str, Protocol),
@@ -189,7 +190,7 @@ impl<W> Coordinator<W> {
         now: Now,
     ) -> Option<Output<W>> {
         let cell = self.shard.cells.get_mut(group_id)?;
-        // The log must not say that there are two groups of one id. A group with members changes at once or not at all.
+        // A non-empty group must migrate atomically, so the log never has two groups with one id.
         let is_whole = reverted.is_some() || cell.group.members().len() > 0;
         let (Ok(mut all), Ok(records)) = (cell.tombstones_besides(protocol), records) else {
             self.undo(group_id, now);
@@ -218,7 +219,7 @@ impl<W> Coordinator<W> {
         output
     }
 
-    /// Answers a member of which nothing has changed: at once, unless what it is told is not committed yet.
+    /// Responds to an unchanged member as soon as its state is committed.
     pub(super) fn reply_unchanged(&mut self, reply: Reply<W>) -> Option<Output<W>> {
         let writes = &self.writes;
         let cell = self.shard.cells.get_mut(&reply.group_id);
@@ -235,7 +236,7 @@ impl<W> Coordinator<W> {
         }
     }
 
-    /// The records of a decision are committed, or were not in time.
+    /// Handles the commit or timeout of an update.
     pub(super) fn decision_written(
         &mut self,
         write: WriteId,
@@ -264,7 +265,6 @@ impl<W> Coordinator<W> {
         }
     }
 
-    /// Takes out the members whose time is up.
     pub(super) fn expire_consumers(&mut self, group_id: &Str, now: Now, out: &mut Vec<Output<W>>) {
         let Some(cell) = self.shard.cells.get_mut(group_id) else { return };
         let Some(consumer) = &mut cell.consumer else { return };
@@ -307,7 +307,7 @@ impl<W> Coordinator<W> {
         }
     }
 
-    /// The records of a write are in the log, the first of them at this offset, or the partition has refused them.
+    /// Reports the result of an append: its base offset or an error.
     pub fn appended(
         &mut self,
         write: &Write,
@@ -339,7 +339,7 @@ impl<W> Coordinator<W> {
         out
     }
 
-    /// Goes on with a decision of several batches: its answer waits for the last one.
+    /// Appends the next batch of an update. The response waits for the last batch.
     fn write_rest(&mut self, write: WriteId) -> Option<Output<W>> {
         let Some(Purpose::Decision { id, protocol, reply, rest, .. }) = self.writes.get_mut(&write)
         else {
@@ -355,12 +355,12 @@ impl<W> Coordinator<W> {
         Some(self.write_batch(next, &id, purpose))
     }
 
-    /// Everything before this offset of the log is committed. Call it before [`Coordinator::written`].
+    /// Advances the high watermark. Call this before [`Coordinator::written`].
     pub fn committed(&mut self, end_offset: i64, now: Now) {
         self.shard.committed(end_offset, now);
     }
 
-    /// A write is committed, or was not in time; the error is in the codes that clients of groups know.
+    /// Reports that a write was committed or timed out. The error must be a group API code.
     pub fn written(
         &mut self,
         write: WriteId,
@@ -405,7 +405,7 @@ impl<W> Coordinator<W> {
             (Some(cell), persist) => {
                 cell.group.persisted(persist, result, &self.settings, now, &mut effects);
             }
-            // The group was deleted meanwhile: the member joins anew.
+            // The group has since been deleted, so the member must rejoin.
             (None, Persist::Replaced { request, answer, .. }) => {
                 let refused = JoinAnswer::error(answer.member_id, ErrorCode::UNKNOWN_MEMBER_ID);
                 effects.push(Effect::Joined(request, refused));
@@ -416,8 +416,8 @@ impl<W> Coordinator<W> {
     }
 }
 
-/// A new epoch says that the target assignment is out of date. If only the first of several batches are written, the next coordinator
-/// has to know it.
+/// Moves the epoch bump first, so that the next coordinator sees the target as stale even after a
+/// partial write.
 fn put_epoch_first(changes: &mut Vec<Change>) {
     let epochs = changes.extract_if(.., |change| matches!(change, Change::Group(Some(_))));
     if let Some(newest) = epochs.last() {
@@ -425,7 +425,7 @@ fn put_epoch_first(changes: &mut Vec<Change>) {
     }
 }
 
-/// Splits records into batches that a partition takes, in their order.
+/// Splits records into batches within the size limit, preserving order.
 fn batches(records: Vec<KeyValue>) -> Vec<Vec<KeyValue>> {
     let mut batches = vec![Vec::new()];
     let mut bytes = 0;

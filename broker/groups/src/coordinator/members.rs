@@ -1,10 +1,10 @@
-//! What members ask of a [`Coordinator`].
+//! Classic protocol requests to a [`Coordinator`].
 //!
-//! What members of consumer groups ask of a [`Coordinator`].
+//! Consumer group requests to a [`Coordinator`].
 //!
 //! Members that use the classic protocol in a consumer group, see [`crate::consumer`].
 //!
-//! Groups that change their protocol with a decision.
+//! Protocol migration as part of a group update.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -27,19 +27,19 @@ use crate::subscription::CONSUMER;
 pub(super) const TOO_MANY_GROUPS: Refusal =
     Refusal(ErrorCode::COORDINATOR_NOT_AVAILABLE, "There are too many groups.");
 
-/// What [`crate::refusal`] makes of it that a batch is too large.
+/// The code that [`crate::refusal`] returns for an oversized batch.
 pub(super) const TOO_LARGE: ErrorCode = ErrorCode::INVALID_COMMIT_OFFSET_SIZE;
 
-/// A consumer group that becomes a classic one.
+/// A pending downgrade to a classic group.
 #[derive(Debug)]
 pub(super) struct Reverted {
     group: Group,
-    /// The decision without that.
+    /// The update without the downgrade.
     changes: Vec<Change>,
 }
 
 impl<W> Coordinator<W> {
-    /// A member joins; `who` is answered after the rebalance. The request's id is given here.
+    /// Handles JoinGroup and responds to `who` after the rebalance. Assigns the request id.
     pub fn join(&mut self, group_id: &Str, join: Join, who: W, now: Now) -> Vec<Output<W>> {
         let refuse = |member_id, error| Answer::Joined(JoinAnswer::error(member_id, error));
         if !join.member_id.is_empty() && !self.shard.cells.contains_key(group_id) {
@@ -66,7 +66,8 @@ impl<W> Coordinator<W> {
         out
     }
 
-    /// A member asks for its assignment; `who` is answered when the leader's is committed. The request's id is given here.
+    /// Handles SyncGroup and responds to `who` once the leader's assignment is committed. Assigns
+    /// the request id.
     pub fn sync(&mut self, group_id: &Str, sync: Sync, who: W, now: Now) -> Vec<Output<W>> {
         if self.has_consumers(group_id) {
             return self.sync_consumers(group_id, &sync, who, now);
@@ -83,7 +84,7 @@ impl<W> Coordinator<W> {
         out
     }
 
-    /// A member says that it lives.
+    /// Handles Heartbeat.
     pub fn heartbeat(
         &mut self,
         group_id: &str,
@@ -101,7 +102,7 @@ impl<W> Coordinator<W> {
         }
     }
 
-    /// Members leave; `who` is answered with one code each.
+    /// Handles LeaveGroup and responds to `who` with one error code per member.
     pub fn leave(
         &mut self,
         group_id: &Str,
@@ -124,19 +125,19 @@ impl<W> Coordinator<W> {
         out
     }
 
-    /// Other topics exist, or have other partitions. Groups notice with their members' next heartbeats.
+    /// Updates the topic metadata. Each group applies it on its next heartbeat.
     pub fn set_topics(&mut self, topics: Arc<dyn Topics>) {
         self.topics = topics;
         self.topics_version += 1;
     }
 
-    /// Consumer groups have other configs now; they count from the members' next heartbeats on.
+    /// Updates the consumer group configs, effective from the next heartbeat.
     pub fn set_configs(&mut self, configs: Arc<ConsumerConfigs>) {
         self.consumers = configs;
     }
 
-    /// A ConsumerGroupHeartbeat; `who` is answered when what it changes is committed. Whether a regular expression is valid is to be
-    /// checked before.
+    /// Handles ConsumerGroupHeartbeat and responds to `who` once the changes are committed. The
+    /// caller must validate any regular expression.
     pub fn consumer_heartbeat(
         &mut self,
         beat: &ConsumerHeartbeat,
@@ -187,8 +188,8 @@ impl<W> Coordinator<W> {
         out
     }
 
-    /// The answer to [`Output::Match`]: each expression with the names of the topics that it matches, out of all that existed at this
-    /// offset of the metadata log. Without any when that cannot be found out; it is asked again then.
+    /// Completes an [`Output::Match`] with the topics that each expression matched at the given
+    /// metadata log offset. If resolution failed, pass no expressions and it is retried.
     pub fn matched(
         &mut self,
         group_id: &Str,
@@ -209,7 +210,7 @@ impl<W> Coordinator<W> {
         out
     }
 
-    /// A group for ConsumerGroupDescribe.
+    /// Describes a group for ConsumerGroupDescribe.
     pub fn describe_consumers(&self, group_id: &Str) -> DescribedGroup {
         let group = self.cell(group_id).and_then(|cell| cell.consumer_group());
         let assignor = self.consumers.all.assignors.first().map_or("", |first| first.name());
@@ -219,10 +220,10 @@ impl<W> Coordinator<W> {
         )
     }
 
-    /// Whether the sender of an OffsetFetch may have the offsets of a group. Who does not say that it is a member may.
+    /// Validates an OffsetFetch. Requests without a member id are allowed.
     ///
     /// # Errors
-    /// [`ErrorCode::STALE_MEMBER_EPOCH`] and others: why not.
+    /// If the member may not fetch, for example [`ErrorCode::STALE_MEMBER_EPOCH`].
     pub fn check_fetch(
         &self,
         group_id: &str,
@@ -237,8 +238,8 @@ impl<W> Coordinator<W> {
         }
     }
 
-    /// Makes sure that there can be a consumer group, for a member that joins or one that is in it. Gives the members of a classic
-    /// group, which it takes over, with their generation.
+    /// Checks that the id can be used for a consumer group. On an upgrade, returns the classic
+    /// group's generation and members.
     fn open(
         &mut self,
         group_id: &Str,
@@ -250,7 +251,8 @@ impl<W> Coordinator<W> {
             return Ok(None);
         }
         if member_epoch > 0 {
-            // It was taken out before the group became a classic one, or nothing was left of it. Kafka's consumer ends if there is no group.
+            // The member was removed before the group was downgraded or deleted. Kafka's consumer
+            // treats a missing group as fatal.
             return Err(NO_MEMBER);
         }
         if member_epoch < 0 {
@@ -272,14 +274,13 @@ impl<W> Coordinator<W> {
         Ok(Some((cell.group.generation(), members)))
     }
 
-    /// Whether a group has members by the new protocol.
     pub(super) fn has_consumers(&self, group_id: &str) -> bool {
         let latest = self.cell(group_id).and_then(|cell| cell.latest());
         latest.is_some_and(|group| !group.members.is_empty())
     }
 
-    /// A consumer group or streams group that nobody is in gives way to a classic one when that has a member. Whoever has only been given
-    /// an id may not come back with it.
+    /// Deletes an empty consumer or streams group once the classic group has a member. Pending
+    /// members do not count, since they might never join.
     pub(super) fn close_empty_group(&mut self, group_id: &Str) -> Vec<Output<W>> {
         let cell = self.cell(group_id).filter(|cell| cell.group.state() != State::Empty);
         let tombstones = cell.and_then(|cell| cell.tombstones_besides(Protocol::Classic).ok());
@@ -359,15 +360,15 @@ impl<W> Coordinator<W> {
         let mut out = Vec::new();
         let decision = self.decide(group_id, now, |edit| Ok(edit.leave_classic(leaving)));
         let answer = Answer::Left(decision.result.map_err(|Refusal(error, _)| error));
-        // There may be several of them, and none is in the group any more.
+        // Several members may have left, so the reply has no member id.
         let reply = Reply { who, group_id: group_id.clone(), member_id: Str::EMPTY, answer };
         self.write_decision(group_id, decision.changes, Some(reply), now, &mut out);
         self.schedule(group_id, &mut out);
         out
     }
 
-    /// Ends a consumer group whose last member with the new protocol has gone: the others go on with the classic one. Gives the record of that,
-    /// which belongs into the same batch as the changes.
+    /// Downgrades a group after its last consumer protocol member leaves. The returned record must
+    /// be in the same batch as the changes.
     pub(super) fn revert(
         &mut self,
         group_id: &Str,
@@ -383,7 +384,7 @@ impl<W> Coordinator<W> {
             let count = group.members.len();
             allowed && group.is_classic() && count <= max_size && count < too_many
         })?;
-        // Its members go on in the epoch that they know, not in one that this decision has begun.
+        // Use the epoch that the members know, not one bumped by this update.
         let begun = changes.iter().find_map(|change| match change {
             Change::Group(Some((epoch, _))) => Some(epoch - 1),
             _ => None,
@@ -399,8 +400,7 @@ impl<W> Coordinator<W> {
         Some((Box::new(Reverted { group: reverted, changes: decided }), record))
     }
 
-    /// The partition does not take the batch of a decision. If the group was to become a classic one with it, it stays as it is, and the rest
-    /// of the decision is written; `None`: it was not.
+    /// Retries a rejected batch without its downgrade. Returns `None` if it had none.
     pub(super) fn keep_protocol(&mut self, write: WriteId, now: Now) -> Option<Vec<Output<W>>> {
         let is_change = |of: &Purpose<W>| matches!(of, Purpose::Decision { reverted: Some(_), .. });
         let purpose = self.writes.get(&write).is_some_and(is_change);
@@ -420,7 +420,7 @@ impl<W> Coordinator<W> {
         Some(out)
     }
 
-    /// A decision is in the log. If the group has another protocol with it, whoever waits is told to join again.
+    /// Tells waiting members to rejoin if the appended update changed the group's protocol.
     pub(super) fn change_protocol(
         &mut self,
         group_id: &Str,
@@ -448,8 +448,8 @@ impl<W> Coordinator<W> {
 }
 
 impl SyncAnswer {
-    /// The answer of a broker that cannot serve the group. While it loads, the rebalance that the member took part in is lost with the
-    /// coordinator that led it: join again.
+    /// Builds the response for a group that this broker cannot serve. During loading the member
+    /// must rejoin, because its rebalance was lost in the failover.
     pub fn unserved(error: ErrorCode) -> Self {
         Self::error(match error {
             ErrorCode::COORDINATOR_LOAD_IN_PROGRESS => ErrorCode::REBALANCE_IN_PROGRESS,
@@ -458,7 +458,8 @@ impl SyncAnswer {
     }
 }
 
-/// The answer to a heartbeat by a broker that cannot serve the group. Sessions begin anew when it has loaded them.
+/// Returns the heartbeat error for a group that this broker cannot serve. Sessions restart after
+/// loading.
 pub fn unserved_heartbeat(error: ErrorCode) -> ErrorCode {
     match error {
         ErrorCode::COORDINATOR_LOAD_IN_PROGRESS => ErrorCode::NONE,

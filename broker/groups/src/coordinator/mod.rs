@@ -4,9 +4,10 @@
 //!  requests, deadlines, what became of writes  ──▶  Coordinator  ──▶  Output: append, answer, wake
 //! ```
 //!
-//! Whoever owns it carries out the [`Output`]s of one call in their order and before the next call, so that its records are in the
-//! log in the order of its decisions. A write has two ends: [`Coordinator::appended`], at once, and [`Coordinator::written`], when it
-//! is committed or its time is up. Between them [`Coordinator::committed`] moves what is shown.
+//! The owner must execute each call's [`Output`]s in order and before the next call, so that log
+//! order matches update order. It reports a write twice: immediately with
+//! [`Coordinator::appended`], and on commit or timeout with [`Coordinator::written`]. In between,
+//! [`Coordinator::committed`] advances the visible state.
 
 mod decisions;
 mod members;
@@ -31,15 +32,15 @@ pub use decisions::{Write, WriteId};
 pub use members::unserved_heartbeat;
 pub use offsets::{CommitPartition, Committer};
 
-/// The groups of one partition; `W` is how its owner answers a request.
+/// The groups of one partition. `W` is the owner's response handle.
 #[derive(Debug)]
 pub struct Coordinator<W> {
     shard: Shard<W>,
     settings: GroupSettings,
     last_id: u64,
-    /// Writes whose second end is still to come.
+    /// Writes awaiting commit or timeout.
     writes: HashMap<WriteId, Purpose<W>>,
-    /// Answers to members of consumer groups and streams groups that wait for a write of somebody else.
+    /// Consumer and streams group responses that wait for another request's write.
     followers: HashMap<WriteId, Vec<Reply<W>>>,
     consumers: Arc<ConsumerConfigs>,
     streams: Arc<StreamsConfigs>,
@@ -47,40 +48,40 @@ pub struct Coordinator<W> {
     topics_version: u64,
 }
 
-/// What is to be done for a [`Coordinator`].
+/// An action requested by a [`Coordinator`].
 #[derive(Debug)]
 pub enum Output<W> {
-    /// Append these records to the partition as one batch, and report that to [`Coordinator::appended`].
+    /// Append these records to the partition as one batch, and report that to
+    /// [`Coordinator::appended`].
     Append(Write),
     /// Answer a request.
     Answer(W, Answer),
     /// Call [`Coordinator::wake`] for this group at this time of the monotonic clock.
     WakeAt(Str, u64),
-    /// Find out which topics these regular expressions match that members of this consumer group subscribe to, and report that to
-    /// [`Coordinator::matched`].
+    /// Resolve a consumer group's regular expressions and call [`Coordinator::matched`].
     Match(Str, Vec<Str>),
 }
 
-/// The answer to a request that had to wait.
+/// A deferred response.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Answer {
-    /// Of a join.
+    /// A JoinGroup response.
     Joined(JoinAnswer),
-    /// Of a sync.
+    /// A SyncGroup response.
     Synced(SyncAnswer),
-    /// Of a commit or a deletion: whether it is committed.
+    /// The result of an offset commit or a deletion.
     Written(Result<(), ErrorCode>),
-    /// To members that leave: one code each, or why none has left.
+    /// A LeaveGroup response: one code per member, or a top-level error.
     Left(Result<Vec<ErrorCode>, ErrorCode>),
-    /// Of a heartbeat in a consumer group.
+    /// A ConsumerGroupHeartbeat response.
     Heartbeat(ConsumerGroupHeartbeatResponse),
-    /// Of a heartbeat in a streams group.
+    /// A StreamsGroupHeartbeat response.
     Streams(Box<StreamsAnswer>),
 }
 
 impl<W> Coordinator<W> {
-    /// Goes on with what was read back from the partition. The first outputs are the deadlines of its groups. Consumer groups have
-    /// Kafka's defaults, and no topics.
+    /// Creates a coordinator from loaded state, with Kafka's default consumer group configs and no
+    /// topics. The outputs schedule the groups' timers.
     pub fn new(shard: Shard<W>, settings: GroupSettings) -> (Self, Vec<Output<W>>) {
         Self::with_configs(shard, settings, Default::default(), Arc::new(NoTopics))
     }
@@ -107,24 +108,24 @@ impl<W> Coordinator<W> {
         let (restored, mut out) = (new.shard.restored, Vec::new());
         ids.iter().for_each(|id| new.resume(id, restored));
         for cell in new.shard.cells.values_mut().filter(|cell| cell.group.needs_rebalance()) {
-            // Nobody waits for an answer yet.
+            // No requests are pending yet.
             cell.group.restart(&new.settings, restored, &mut Vec::new());
         }
         ids.iter().for_each(|id| new.schedule(id, &mut out));
         (new, out)
     }
 
-    /// A group with its offsets.
+    /// Returns a group and its offsets.
     pub fn cell(&self, group_id: &str) -> Option<&Cell> {
         self.shard.cells.get(group_id)
     }
 
-    /// All groups, in no order.
+    /// Returns all groups in arbitrary order.
     pub fn cells(&self) -> impl Iterator<Item = &Cell> {
         self.shard.cells.values()
     }
 
-    /// What a group has committed for a partition of the topic that has this name and id now.
+    /// Returns a group's committed offset, matching the topic by both name and id.
     pub fn offset(
         &self,
         group_id: &str,
@@ -135,20 +136,20 @@ impl<W> Coordinator<W> {
         committed.filter(|committed| committed.is_of(id))
     }
 
-    /// Whether a newer offset than the one that is shown may have been acknowledged by a coordinator before this one, for a partition
-    /// that `is_asked` names.
+    /// Returns whether a previous coordinator may have acknowledged an offset newer than the
+    /// visible one, for any partition selected by `is_asked`.
     pub fn is_uncertain(&self, group_id: &str, is_asked: impl Fn(&str, i32) -> bool) -> bool {
         let uncommitted = self.shard.uncommitted_offsets(group_id);
         let ending = self.shard.ending_offsets(group_id);
         uncommitted.iter().chain(&ending).any(|(topic, partition)| is_asked(topic, *partition))
     }
 
-    /// A deadline of a group has come. One that has moved since it was announced is announced again.
+    /// Handles a group's timer, rescheduling it if the deadline has moved.
     pub fn wake(&mut self, group_id: &Str, at_ms: u64, now: Now) -> Vec<Output<W>> {
         let mut out = Vec::new();
         let Some(cell) = self.shard.cells.get_mut(group_id) else { return out };
         if cell.wake_at != Some(at_ms) {
-            // An earlier deadline took this one's place; it has been announced.
+            // Superseded by an earlier deadline, which is already scheduled.
             return out;
         }
         cell.wake_at = None;
@@ -160,7 +161,7 @@ impl<W> Coordinator<W> {
         out
     }
 
-    /// Turns what a group wants into outputs.
+    /// Converts a group's effects into outputs.
     fn carry_out(
         &mut self,
         group_id: &Str,
@@ -188,7 +189,7 @@ impl<W> Coordinator<W> {
         }
     }
 
-    /// Announces the next deadline of a group, unless an earlier one is announced.
+    /// Schedules the group's next deadline, unless an earlier one is scheduled.
     fn schedule(&mut self, group_id: &Str, out: &mut Vec<Output<W>>) {
         let Some(cell) = self.shard.cells.get_mut(group_id) else { return };
         let Some(at_ms) = cell.next_deadline() else { return };

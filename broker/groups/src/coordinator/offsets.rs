@@ -21,28 +21,29 @@ pub struct CommitPartition {
     pub topic_id: Uuid,
     pub partition: i32,
     pub offset: i64,
-    /// -1 when the client does not say.
+    /// -1 if not provided.
     pub leader_epoch: i32,
     pub metadata: Str,
 }
 
-/// Who commits.
+/// The sender of an offset commit.
 #[derive(Debug, Clone)]
 pub struct Committer {
     pub group_id: Str,
-    /// Empty for an administrator or a consumer without a group's protocol.
+    /// Empty for an admin client or a consumer with manual assignment.
     pub member_id: Str,
     pub instance_id: Option<Str>,
-    /// -1 likewise.
+    /// -1 for non-members.
     pub generation: i32,
-    /// How long the client wants the offsets kept; `None`: the broker's retention.
+    /// The requested retention, or `None` for the broker default.
     pub retention_ms: Option<i64>,
-    /// The answer to a member of a group that does not exist.
+    /// The error to return to a member if the group does not exist.
     pub unknown_group: ErrorCode,
 }
 
 impl<W> Coordinator<W> {
-    /// Commits offsets; `who` is answered when they are committed, or time is up: then they may be committed yet.
+    /// Commits offsets and responds to `who` on commit or timeout. A timed-out write may still be
+    /// committed.
     pub fn commit(
         &mut self,
         committer: &Committer,
@@ -93,7 +94,7 @@ impl<W> Coordinator<W> {
         let cell = cell.ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
         let instance = committer.instance_id.as_ref();
         let (member_id, generation) = (&committer.member_id, committer.generation);
-        // Requests of these versions know of members' epochs, and of this error.
+        // These request versions support both member epochs and this error.
         let knows_epochs = committer.unknown_group == ErrorCode::GROUP_ID_NOT_FOUND;
         if let Some(group) = cell.latest_streams() {
             group.check_commit(committer, knows_epochs, partitions)
@@ -105,10 +106,11 @@ impl<W> Coordinator<W> {
         }
     }
 
-    /// Forgets committed offsets; one code for each partition, which hold if the deletion is committed: `who` is answered that.
+    /// Deletes committed offsets. The returned per-partition codes apply only if the deletion
+    /// commits, which is reported to `who`.
     ///
     /// # Errors
-    /// None is forgotten, and `who` has no answer.
+    /// If the request is rejected. Nothing is deleted and `who` gets no response.
     pub fn delete_offsets(
         &mut self,
         group_id: &Str,
@@ -144,7 +146,7 @@ impl<W> Coordinator<W> {
         Ok((codes, vec![self.write(records, Purpose::Deletion(who))]))
     }
 
-    /// Deletes an empty group with its offsets; `who` is answered when that is committed.
+    /// Deletes an empty group and its offsets, and responds to `who` on commit.
     pub fn delete(&mut self, group_id: &Str, who: W) -> Vec<Output<W>> {
         let records = match self.cell(group_id) {
             None => Err(ErrorCode::GROUP_ID_NOT_FOUND),
@@ -157,15 +159,15 @@ impl<W> Coordinator<W> {
         }
     }
 
-    /// The tombstones of what has expired, for [`Coordinator::forget`].
+    /// Returns tombstones for expired offsets and groups, for [`Coordinator::forget`].
     ///
     /// # Errors
-    /// When a tombstone cannot be written in Kafka's format.
+    /// If a tombstone cannot be encoded.
     pub fn expired(&mut self, now: Now, retention_ms: i64) -> Result<Vec<KeyValue>, EncodeError> {
         self.shard.sweep(now, retention_ms)
     }
 
-    /// Those of the offsets of topics that were deleted, given by name and id.
+    /// Returns tombstones for the offsets of the given deleted topics.
     ///
     /// # Errors
     /// As [`Coordinator::expired`].
@@ -173,7 +175,7 @@ impl<W> Coordinator<W> {
         self.shard.forget_topics(topics)
     }
 
-    /// Those of the offsets of topics that do not exist any more: nobody could write them when the topics were deleted.
+    /// Returns tombstones for the offsets of topics whose deletion was missed.
     ///
     /// # Errors
     /// As [`Coordinator::expired`].
@@ -184,14 +186,13 @@ impl<W> Coordinator<W> {
         self.shard.forget_missing_topics(exists)
     }
 
-    /// Writes tombstones that nobody waits for, in their order. Those that cannot be written are found again.
+    /// Appends tombstones in order, without a response. A later scan retries failures.
     pub fn forget(&mut self, tombstones: Vec<KeyValue>) -> Vec<Output<W>> {
         let chunks = tombstones.chunks(RECORDS_PER_BATCH);
         chunks.map(|chunk| self.write(chunk.to_vec(), Purpose::Expiry)).collect()
     }
 }
 
-/// The partitions with the ids of their topics.
 pub(super) fn ids(
     partitions: &[CommitPartition],
     topics: &dyn Topics,
@@ -202,7 +203,7 @@ pub(super) fn ids(
     })
 }
 
-/// What is written when a commit is allowed.
+/// Builds the records for a validated commit.
 pub(super) fn records(
     committer: &Committer,
     partitions: &[CommitPartition],
@@ -224,7 +225,7 @@ fn committed(partition: &CommitPartition, committer: &Committer, now_ms: i64) ->
         metadata: partition.metadata.clone(),
         commit_ms: now_ms,
         expire_ms: committer.retention_ms.map(|ms| now_ms.saturating_add(ms)),
-        // Known when it is appended.
+        // Set on append.
         log_offset: -1,
         topic_id: partition.topic_id,
     }

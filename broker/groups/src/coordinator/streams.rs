@@ -1,4 +1,4 @@
-//! What members of streams groups ask of a [`Coordinator`].
+//! Streams group requests to a [`Coordinator`].
 
 use std::sync::Arc;
 
@@ -15,13 +15,13 @@ use crate::streams::{self, Change, Edit, StreamsAnswer, StreamsConfigs, StreamsH
 use crate::timers::Due;
 
 impl<W> Coordinator<W> {
-    /// Streams groups have other configs now; they count from the members' next heartbeats on.
+    /// Updates the streams group configs, effective from the next heartbeat.
     pub fn set_streams_configs(&mut self, configs: Arc<StreamsConfigs>) {
         self.streams = configs;
     }
 
-    /// A StreamsGroupHeartbeat; `who` is answered when what it changes is committed. Whether an application may use topics of the names
-    /// in its topology is to be checked before.
+    /// Handles StreamsGroupHeartbeat and responds to `who` once the changes are committed. The
+    /// caller must check that the topology's topic names are allowed.
     pub fn streams_heartbeat(
         &mut self,
         beat: &StreamsHeartbeat,
@@ -50,7 +50,7 @@ impl<W> Coordinator<W> {
         out
     }
 
-    /// A group for StreamsGroupDescribe.
+    /// Describes a group for StreamsGroupDescribe.
     pub fn describe_streams(&self, group_id: &Str) -> DescribedGroup {
         match self.cell(group_id).and_then(|cell| cell.streams_group()) {
             Some(group) => group.describe(group_id, &*self.topics),
@@ -58,20 +58,20 @@ impl<W> Coordinator<W> {
         }
     }
 
-    /// Whether a streams group of this id has members.
     pub(super) fn has_streams_members(&self, group_id: &str) -> bool {
         let group = self.cell(group_id).and_then(|cell| cell.latest_streams());
         group.is_some_and(|group| !group.is_empty())
     }
 
-    /// Makes sure that there can be a streams group, for a member that joins or one that is in it. A group of another protocol gives way
-    /// if it is empty; its offsets stay.
+    /// Checks that the id can be used for a streams group. Replaces an empty group of another
+    /// protocol and retains its offsets.
     fn open_streams(&mut self, group_id: &Str, epoch: i32, now: Now) -> Result<(), Refusal> {
         if self.cell(group_id).is_some_and(|cell| cell.latest_streams().is_some()) {
             return Ok(());
         }
         if epoch != 0 {
-            // It was taken out, and nothing is left of the group. Kafka Streams ends if it is told that there is none.
+            // The member was removed and the group deleted. Kafka Streams treats a missing group as
+            // fatal.
             return Err(NO_MEMBER);
         }
         if !self.shard.get_or_create(group_id, now).ok_or(TOO_MANY_GROUPS)?.has_no_members() {
@@ -81,7 +81,7 @@ impl<W> Coordinator<W> {
         Ok(())
     }
 
-    /// Makes a decision about a streams group. A refusal leaves nothing of it.
+    /// Updates a streams group, rolling back on error.
     fn decide_streams<R>(
         &mut self,
         group_id: &Str,
@@ -124,7 +124,7 @@ impl<W> Coordinator<W> {
         out.extend(self.write_records((group_id, Protocol::Streams), records, reply, None, now));
     }
 
-    /// The session of a member begins anew, if it is one of a streams group.
+    /// Restarts the member's session timer if it is in a streams group.
     pub(super) fn touch_streams(&mut self, group_id: &Str, member_id: &str, now: Now) {
         if self.has_streams_members(group_id) {
             let touch = |edit: &mut Edit<'_>| {
@@ -135,7 +135,6 @@ impl<W> Coordinator<W> {
         }
     }
 
-    /// Takes out the members whose time is up.
     pub(super) fn expire_streams(&mut self, group_id: &Str, now: Now, out: &mut Vec<Output<W>>) {
         let Some(cell) = self.shard.cells.get_mut(group_id) else { return };
         let Some(streams) = &mut cell.streams else { return };

@@ -11,11 +11,10 @@ const SETTINGS: GroupSettings = GroupSettings {
     max_size: 10,
 };
 
-/// A coordinator with its partition, whose records are committed when a test says so. Requests are numbers.
+/// A coordinator whose log the test commits manually. Requests are identified by number.
 struct Partition {
     coordinator: Coordinator<u32>,
     log: Vec<KeyValue>,
-    /// What the next append is refused with.
     refusal: Option<ErrorCode>,
     open: VecDeque<WriteId>,
     answers: Vec<(u32, Answer)>,
@@ -70,7 +69,6 @@ impl Partition {
         }
     }
 
-    /// The replicas have everything.
     fn commit_log(&mut self) {
         self.coordinator.committed(self.log.len() as i64, self.now);
         while let Some(write) = self.open.pop_front() {
@@ -79,7 +77,7 @@ impl Partition {
         }
     }
 
-    /// A member that is alone in its group, and has its assignment.
+    /// Creates a stable group with one member.
     fn with_member() -> (Self, Str) {
         let mut partition = Self::new();
         partition.ask(|of, now| of.join(&"g".into(), join(), 1, now));
@@ -148,7 +146,7 @@ fn sync(member: &Str) -> Sync {
 }
 
 #[test]
-fn an_offset_is_shown_when_it_is_committed() {
+fn offset_is_visible_after_commit() {
     let (mut partition, member) = Partition::with_member();
     partition.commit(3, &member, 5);
     assert_eq!((partition.offset(), partition.answers.len()), (None, 0));
@@ -161,9 +159,9 @@ fn an_offset_is_shown_when_it_is_committed() {
     assert!(!partition.coordinator.is_uncertain("g", |_, _| true));
 }
 
-/// The heartbeats of a member are behind its commits on the same connection.
+/// Heartbeats queue behind commits on the same connection.
 #[test]
-fn a_member_lives_while_one_of_its_commits_waits_though_another_was_refused() {
+fn pending_commit_keeps_session_alive_after_another_fails() {
     let (mut partition, member) = Partition::with_member();
     partition.commit(3, &member, 5);
     partition.refusal = Some(ErrorCode::NOT_COORDINATOR);
@@ -180,7 +178,7 @@ fn a_member_lives_while_one_of_its_commits_waits_though_another_was_refused() {
 }
 
 #[test]
-fn an_assignment_that_cannot_be_written_is_handed_out_to_nobody() {
+fn unpersisted_assignment_is_not_returned() {
     let mut partition = Partition::new();
     partition.ask(|of, now| of.join(&"g".into(), join(), 1, now));
     partition.refusal = Some(ErrorCode::COORDINATOR_NOT_AVAILABLE);
@@ -208,7 +206,7 @@ fn a_group_is_deleted_with_its_offsets_when_it_is_empty() {
 }
 
 #[test]
-fn a_static_member_is_answered_though_its_group_is_deleted_meanwhile() {
+fn responds_to_static_member_after_group_deletion() {
     let comes = |id: &'static str| Join {
         instance_id: Some("i".into()),
         fresh_member_id: id.into(),

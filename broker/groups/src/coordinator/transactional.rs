@@ -1,4 +1,4 @@
-//! Offsets that a [`Coordinator`] is given within transactions.
+//! Transactional offset commits in a [`Coordinator`].
 
 use std::collections::HashSet;
 
@@ -11,13 +11,13 @@ use crate::machine::Now;
 use crate::record::KeyValue;
 use crate::transactional::{EndedTransaction, TransactionalProducer};
 
-/// What the offsets of all running transactions of a partition may take in memory: a producer may leave them there until its
-/// transaction times out.
+/// Per-partition memory limit for pending offsets, which can remain until their transaction times
+/// out.
 const MAX_RUNNING_BYTES: usize = 64 * 1024 * 1024;
 
 impl<W> Coordinator<W> {
-    /// Commits offsets within the running transaction of a producer: they count when that is committed. `who` is answered when the
-    /// records are committed, or time is up.
+    /// Adds offsets to a producer's open transaction. They take effect when it commits. Responds to
+    /// `who` when the write is committed or times out.
     pub fn commit_within(
         &mut self,
         producer: TransactionalProducer,
@@ -53,7 +53,7 @@ impl<W> Coordinator<W> {
         let cell = self.shard.get_or_create(group_id, now);
         let cell = cell.ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
         let (member_id, instance) = (&*committer.member_id, committer.instance_id.as_ref());
-        // A producer need not say whose offsets they are: its own epoch keeps others away then.
+        // Member metadata is optional. Without it, only the producer epoch provides fencing.
         let is_anonymous = generation < 0 && member_id.is_empty() && instance.is_none();
         let checked = match (cell.latest(), cell.latest_streams()) {
             (None, None) => cell.group.check_transactional_commit(member_id, instance, generation),
@@ -63,7 +63,7 @@ impl<W> Coordinator<W> {
             }
             (None, Some(group)) => group.check_commit(committer, true, partitions),
         };
-        // Producers do not know of members' epochs.
+        // Producers do not understand member epoch errors.
         checked.map_err(|error| match error {
             ErrorCode::STALE_MEMBER_EPOCH => ErrorCode::ILLEGAL_GENERATION,
             other => other,
@@ -71,13 +71,13 @@ impl<W> Coordinator<W> {
         records(committer, partitions, now)
     }
 
-    /// A marker is committed in the partition: the offsets of its transaction count now, or nobody will ever see them.
+    /// Applies or discards a transaction's offsets once its marker is committed.
     pub fn end_transaction(&mut self, ended: &EndedTransaction, now: Now) {
         self.committed(ended.marker_offset.saturating_add(1), now);
         self.shard.end(ended);
     }
 
-    /// The partitions for which running transactions have committed offsets of a group.
+    /// Returns the group's partitions that have pending transactional offsets.
     pub fn unstable(&self, group_id: &str) -> HashSet<(&str, i32)> {
         self.shard.unstable(group_id)
     }

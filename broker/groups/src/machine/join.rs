@@ -15,9 +15,9 @@ pub struct Join {
     pub instance_id: Option<Str>,
     /// The id that a new member gets.
     pub fresh_member_id: Str,
-    /// v4+: a new dynamic member must come back with its id before it counts (KIP-394).
+    /// v4+: a new dynamic member must rejoin with its assigned id (KIP-394).
     pub require_known_member_id: bool,
-    /// v9+: a static leader that comes back may be told to skip the assignment (KIP-814).
+    /// v9+: a rejoining static leader may be told to skip assignment (KIP-814).
     pub can_skip_assignment: bool,
     pub client_id: Str,
     pub client_host: Str,
@@ -41,7 +41,7 @@ pub struct JoinAnswer {
     pub members: Vec<JoinMember>,
 }
 
-/// What the leader learns about a member.
+/// Member metadata sent to the leader.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JoinMember {
     pub member_id: Str,
@@ -50,7 +50,7 @@ pub struct JoinMember {
 }
 
 impl JoinAnswer {
-    /// A refusal.
+    /// Creates an error response.
     pub fn error(member_id: Str, error: ErrorCode) -> Self {
         Self {
             error,
@@ -65,7 +65,7 @@ impl JoinAnswer {
     }
 }
 
-/// Who leaves: by member id, or a static member by its instance id alone.
+/// A leaving member, identified by member id or, if static, by instance id alone.
 #[derive(Debug, Clone)]
 pub struct Leaving {
     pub member_id: Str,
@@ -73,7 +73,7 @@ pub struct Leaving {
 }
 
 impl Group {
-    /// A member joins, for the first time or again.
+    /// Handles JoinGroup.
     pub fn join(&mut self, join: Join, settings: &GroupSettings, now: Now, out: &mut Vec<Effect>) {
         if let Err(error) = self.check_join(&join, settings) {
             let answer = JoinAnswer::error(join.member_id, error);
@@ -122,7 +122,7 @@ impl Group {
         is_member || (self.members.len() < settings.max_size && pending_room)
     }
 
-    /// Whether somebody with these protocols can be a member beside the present ones.
+    /// Returns whether these protocols are compatible with the current members.
     fn supports(&self, protocol_type: &Str, protocols: &[(Str, Bytes)]) -> bool {
         if self.members.is_empty() && self.state == State::Empty {
             return !protocol_type.is_empty() && !protocols.is_empty();
@@ -180,7 +180,7 @@ impl Group {
         self.rebalance_if_possible(settings, now, out);
     }
 
-    /// A known member joins again: it noticed a rebalance, changed its mind, or missed an answer.
+    /// Handles a rejoin caused by a rebalance, a metadata change or a lost response.
     fn join_known(
         &mut self,
         join: Join,
@@ -220,14 +220,14 @@ impl Group {
         member.session_timeout_ms = join.session_timeout_ms;
         member.client_id = join.client_id;
         member.client_host = join.client_host;
-        // The client gave up on the older request, or it would not have sent another.
+        // A new request means that the client abandoned the previous one.
         if let Some(older) = member.joining.replace(join.request) {
             let answer = JoinAnswer::error(member.id.clone(), ErrorCode::REBALANCE_IN_PROGRESS);
             out.push(Effect::Joined(older, answer));
         }
     }
 
-    /// A static member came back without its member id (a restarted process): it takes its old place.
+    /// Replaces a static member that restarted and rejoined without a member id.
     fn replace_static(
         &mut self,
         old: &Str,
@@ -242,8 +242,7 @@ impl Group {
         self.rename_member(old, &new, now, out);
         let (topics_before, owes) = (self.topics_of(&new), self.owes_partitions(&new));
         self.update_member(&new, join, out);
-        // Without a rebalance the leader assigns nobody the topics that the member did not subscribe to before, nor the partitions that it
-        // was to give up.
+        // Newly subscribed topics and revoked partitions stay unassigned without a rebalance.
         let is_same = !owes
             && self.choose_protocol() == self.protocol_name
             && self.topics_of(&new) == topics_before;
@@ -270,7 +269,7 @@ impl Group {
         if leads && can_skip {
             answer.skip_assignment = true;
         } else {
-            // An older client that is told that it leads would assign again: it is told the leader's old id.
+            // An older client would reassign if it were named leader, so send the old leader id.
             answer.members.clear();
             answer.leader = leader_before.unwrap_or_default();
         }
@@ -302,7 +301,7 @@ impl Group {
         self.members.insert(new.clone(), member);
     }
 
-    /// The answer for a member of the present generation.
+    /// Builds the JoinGroup response for the current generation.
     pub(super) fn join_answer(&self, member_id: &Str) -> JoinAnswer {
         let protocol = self.protocol_name.clone().unwrap_or_default();
         let member = |m: &Member| JoinMember {
@@ -323,7 +322,7 @@ impl Group {
         }
     }
 
-    /// A member leaves, or an administrator takes it out.
+    /// Handles LeaveGroup from a member or an admin client.
     pub fn leave(
         &mut self,
         leaving: &Leaving,
@@ -366,7 +365,7 @@ impl Group {
         }
     }
 
-    /// A member says that it lives.
+    /// Handles Heartbeat.
     pub fn heartbeat(
         &mut self,
         member_id: &str,
@@ -392,10 +391,10 @@ impl Group {
         }
     }
 
-    /// Whether a commit of offsets is allowed; counts as a sign of life.
+    /// Validates an offset commit and renews the member's session.
     ///
     /// # Errors
-    /// Kafka's code for why not.
+    /// If the member may not commit.
     pub fn check_commit(
         &mut self,
         member_id: &str,
@@ -407,7 +406,7 @@ impl Group {
             return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
         }
         if generation < 0 && self.state == State::Empty {
-            // An administrator, or a consumer that assigns itself.
+            // An admin client, or a consumer with manual assignment.
             return Ok(());
         }
         if generation < 0 && member_id.is_empty() && instance_id.is_none() {
@@ -418,7 +417,7 @@ impl Group {
             return Err(ErrorCode::ILLEGAL_GENERATION);
         }
         if self.state == State::CompletingRebalance {
-            // The member has joined this generation, but may not know yet what it is assigned.
+            // The member has joined this generation but may not have its assignment yet.
             return Err(ErrorCode::REBALANCE_IN_PROGRESS);
         }
         if let Some(member) = self.members.get_mut(member_id) {
@@ -427,15 +426,15 @@ impl Group {
         Ok(())
     }
 
-    /// A commit of a member waits for its records to be committed. The heartbeats behind it on the same connection are not read until
-    /// then, so the member's session does not end before [`Group::commit_answered`].
+    /// Suspends the member's session timeout until [`Group::commit_answered`], because a pending
+    /// commit blocks later heartbeats on the same connection.
     pub fn commit_waits(&mut self, member_id: &str) {
         if let Some(member) = self.members.get_mut(member_id) {
             member.committing += 1;
         }
     }
 
-    /// A commit that waited is answered; call it however that ended.
+    /// Marks a pending commit as complete. Call this on both success and failure.
     pub fn commit_answered(&mut self, member_id: &str, now: Now) {
         if let Some(member) = self.members.get_mut(member_id)
             && member.committing > 0
@@ -446,7 +445,7 @@ impl Group {
     }
 }
 
-/// Tells whatever waits under a static member's old id that its place is taken.
+/// Fences pending requests that use a static member's old id.
 fn fence(member: &mut Member, out: &mut Vec<Effect>) {
     member.committing = 0;
     if let Some(request) = member.joining.take() {

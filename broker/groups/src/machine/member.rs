@@ -7,27 +7,28 @@ use super::{NEW_MEMBER_JOIN_TIMEOUT_MS, Now, RequestId};
 #[derive(Debug, Clone)]
 pub struct Member {
     pub id: Str,
-    /// Static members (KIP-345) have one.
+    /// Set for static members (KIP-345).
     pub instance_id: Option<Str>,
     pub client_id: Str,
     pub client_host: Str,
     pub rebalance_timeout_ms: i32,
     pub session_timeout_ms: i32,
-    /// Protocol (assignor) name → the member's metadata for it, in the member's order of preference.
+    /// Protocol (assignor) name → the member's metadata for it, in the member's order of
+    /// preference.
     pub protocols: Vec<(Str, Bytes)>,
     pub assignment: Bytes,
     pub(super) joining: Option<RequestId>,
     pub(super) syncing: Option<RequestId>,
-    /// Commits of offsets that it waits for.
+    /// Number of pending offset commits.
     pub(super) committing: usize,
-    /// When the session (or the wait of a new member) is over; none while a request of it waits.
+    /// The session or new member deadline. `None` while a request is pending.
     pub(super) deadline: Option<u64>,
-    /// Has never had an answer to a join, so it cannot send heartbeats.
+    /// Whether the member awaits its first join response and so cannot heartbeat.
     pub(super) is_new: bool,
 }
 
 impl Member {
-    /// A member that waits for nothing.
+    /// Creates a member with no pending requests.
     pub fn new(
         id: Str,
         instance_id: Option<Str>,
@@ -52,7 +53,7 @@ impl Member {
         }
     }
 
-    /// The member's metadata for a protocol.
+    /// Returns the member's metadata for a protocol.
     pub fn metadata(&self, protocol: &str) -> Option<&Bytes> {
         self.protocols.iter().find(|(name, _)| *name == *protocol).map(|(_, metadata)| metadata)
     }
@@ -61,7 +62,7 @@ impl Member {
         self.metadata(protocol).is_some()
     }
 
-    /// The member was heard of: its session begins anew.
+    /// Restarts the session timer.
     pub(super) fn touch(&mut self, now: Now) {
         self.deadline = Some(now.monotonic_ms + timeout(self.session_timeout_ms));
     }
@@ -72,7 +73,7 @@ impl Member {
     }
 }
 
-/// Timeouts on the wire are signed; negative ones are none at all.
+/// Converts a signed wire timeout, treating negative values as zero.
 pub(super) fn timeout(ms: i32) -> u64 {
     u64::try_from(ms).unwrap_or(0)
 }

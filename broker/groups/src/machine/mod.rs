@@ -1,5 +1,5 @@
-//! One classic consumer group as a state machine. No I/O, no clock: time is a parameter, answers and writes are
-//! [`Effect`]s that the coordinator carries out.
+//! The classic group state machine. It has no I/O or clock: time is a parameter, and responses and
+//! writes are [`Effect`]s that the coordinator executes.
 //!
 //! ```text
 //!           join                    all (re)joined, or time is up
@@ -10,14 +10,14 @@
 //!
 //! # Invariants
 //! - Every request is answered exactly once.
-//! - Only assignments of the present generation, given by its leader and durable, are handed out.
-//! - All members of a Stable group have the present generation.
-//! - As long as a request waits there is a deadline ([`Group::next_deadline`]).
+//! - Members receive only durable assignments from the current generation's leader.
+//! - All members of a Stable group have the current generation.
+//! - A deadline is set whenever a request is pending ([`Group::next_deadline`]).
 //!
-//! Source: Kafka's `GroupCoordinator` and `ClassicGroup`; KIP-345 (static members), KIP-394 (MEMBER_ID_REQUIRED),
-//! KIP-134 (initial delay), KIP-814 (skip assignment).
+//! Source: Kafka's `GroupCoordinator` and `ClassicGroup`; KIP-345 (static members), KIP-394
+//! (MEMBER_ID_REQUIRED), KIP-134 (initial delay), KIP-814 (skip assignment).
 //!
-//! A group that changes to the protocol of KIP-848, or comes back from it.
+//! Migration to and from the KIP-848 protocol.
 
 mod join;
 mod member;
@@ -34,15 +34,15 @@ pub use join::{Join, JoinAnswer, JoinMember, Leaving};
 pub use member::Member;
 pub use rebalance::{Sync, SyncAnswer};
 
-/// Names a waiting request; given by the coordinator, never used twice.
+/// Identifies a pending request. Assigned by the coordinator and never reused.
 pub type RequestId = u64;
 
-/// How long a member that has never had an answer may wait for its first (Kafka's `NewMemberJoinTimeoutMs`).
+/// Timeout for a new member's first join (Kafka's `NewMemberJoinTimeoutMs`).
 pub(super) const NEW_MEMBER_JOIN_TIMEOUT_MS: u64 = 5 * 60 * 1000;
-/// Members that were given an id and have not come back with it: bounds what an endless stream of first joins costs.
+/// Maximum number of members that have an id but have not rejoined, to bound memory use.
 pub(super) const MAX_PENDING_MEMBERS: usize = 10_000;
 
-/// Kafka's configs of groups.
+/// Kafka's classic group configs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GroupSettings {
     /// `group.initial.rebalance.delay.ms`
@@ -56,18 +56,17 @@ pub struct GroupSettings {
 }
 
 impl GroupSettings {
-    /// Whether a member may have this session timeout.
     pub(crate) fn allows_session(&self, timeout_ms: i32) -> bool {
         (self.min_session_timeout_ms..=self.max_session_timeout_ms).contains(&timeout_ms)
     }
 }
 
-/// Both clocks.
+/// The current monotonic and wall-clock time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Now {
-    /// Never goes back: for timeouts.
+    /// Monotonic time, for timeouts.
     pub monotonic_ms: u64,
-    /// Since 1970: for what is written down.
+    /// Unix time, for persisted timestamps.
     pub wall_ms: i64,
 }
 
@@ -80,41 +79,36 @@ pub enum State {
     PreparingRebalance,
     /// Waits for the leader's assignment.
     CompletingRebalance,
-    /// Every member can have its assignment.
+    /// Assignments are available to all members.
     Stable,
-    /// Deleted; whoever still holds it must ask again.
+    /// Deleted. Callers must look the group up again.
     Dead,
 }
 
-/// What the coordinator must do.
+/// An action for the coordinator to execute.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Effect {
     /// Answer a JoinGroup.
     Joined(RequestId, JoinAnswer),
     /// Answer a SyncGroup.
     Synced(RequestId, SyncAnswer),
-    /// Write the group down, then report by [`Group::persisted`].
+    /// Persist the group, then call [`Group::persisted`].
     Persist(Persist),
 }
 
-/// Why the group is written down.
+/// The reason for persisting a group.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Persist {
     /// The leader's assignment of this generation.
-    Assignment {
-        /// The generation.
-        generation: i32,
-    },
-    /// A static member came back under a new member id; its join is answered when that is durable.
+    Assignment { generation: i32 },
+    /// A static member rejoined with a new id. Its join completes once that is durable.
     Replaced {
-        /// The generation.
         generation: i32,
         /// The waiting join.
         request: RequestId,
-        /// Its answer.
         answer: JoinAnswer,
     },
-    /// Nobody is left; nobody waits for it.
+    /// The group became empty. No request waits for this write.
     Emptied,
 }
 
@@ -131,7 +125,7 @@ pub struct Group {
     members: BTreeMap<Str, Member>,
     /// Group instance id → member id.
     static_members: HashMap<Str, Str>,
-    /// Member ids given out by MEMBER_ID_REQUIRED → when they are forgotten.
+    /// Member ids issued with MEMBER_ID_REQUIRED, and their expiry times.
     pending: BTreeMap<Str, u64>,
     rebalance: Option<Rebalance>,
     sync: Option<SyncPhase>,
@@ -147,12 +141,12 @@ struct Rebalance {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct InitialDelay {
-    /// How much longer it may be prolonged.
+    /// Remaining time by which the delay may be extended.
     remaining_ms: u64,
     new_member: bool,
 }
 
-/// Waiting for members to sync; lasts into Stable until the last one has come.
+/// The sync phase, which extends into Stable until every member has synced.
 #[derive(Debug)]
 struct SyncPhase {
     deadline: u64,
@@ -162,7 +156,7 @@ struct SyncPhase {
 }
 
 impl Group {
-    /// An empty group.
+    /// Creates an empty group.
     pub fn new(id: Str, now: Now) -> Self {
         Self {
             id,
@@ -180,8 +174,8 @@ impl Group {
         }
     }
 
-    /// A group as it was written down: Stable with members, else Empty. One whose members have not chosen a leader yet is to be restarted,
-    /// see [`Group::needs_rebalance`].
+    /// Restores a persisted group as Stable, or as Empty if it has no members. One with members but
+    /// no leader must be restarted, see [`Group::needs_rebalance`].
     pub fn restore(
         id: Str,
         generation: i32,
@@ -223,7 +217,7 @@ impl Group {
         self.state
     }
 
-    /// Since when it has been in this state, milliseconds since 1970.
+    /// Returns the time of the last state change in Unix milliseconds.
     pub fn state_since_ms(&self) -> i64 {
         self.state_since_ms
     }
@@ -250,7 +244,7 @@ impl Group {
         self.members.values()
     }
 
-    /// What is to be written for a member: the assignment being written, else the one it has.
+    /// Returns the member's pending assignment, or else its current one.
     pub fn assignment_to_write<'a>(&'a self, member: &'a Member) -> &'a Bytes {
         let written = self.sync.as_ref().and_then(|sync| sync.assignment.as_ref());
         written.and_then(|a| a.get(&member.id)).unwrap_or(&member.assignment)
@@ -271,7 +265,7 @@ impl Group {
         self.leader.as_deref() == Some(member_id)
     }
 
-    /// Checks that a member is one, and, when it is static, that nobody took its place.
+    /// Checks that the member exists and, if static, has not been fenced.
     fn check_member(&self, member_id: &str, instance_id: Option<&Str>) -> Result<(), ErrorCode> {
         if let Some(instance) = instance_id {
             match self.static_members.get(instance) {
@@ -289,8 +283,8 @@ impl Group {
         }
     }
 
-    /// A group of consumers that has come back from the new protocol. [`Group::restart`] it when it is in the log. It has no leader before
-    /// its members have joined again, and its record says so: the next coordinator then asks them too.
+    /// Creates a downgraded group. Call [`Group::restart`] once it is appended. Its record has no
+    /// leader until the members rejoin, so the next coordinator also rebalances it.
     pub(crate) fn reverted(id: Str, generation: i32, members: Vec<Member>, now: Now) -> Self {
         let protocol = (Some(CONSUMER.into()), None);
         let mut group = Self::restore(id, generation, protocol, None, members, now.wall_ms, now);
@@ -298,18 +292,17 @@ impl Group {
         group
     }
 
-    /// Whether its members have not joined since the group has come back from the new protocol: nobody has assigned them the partitions
-    /// of those that have gone.
+    /// Returns whether the group has not rebalanced since a downgrade, leaving the partitions of
+    /// departed members unassigned.
     pub(crate) fn needs_rebalance(&self) -> bool {
         self.state == State::Stable && self.leader.is_none()
     }
 
-    /// Asks all members to join again.
     pub(crate) fn restart(&mut self, settings: &GroupSettings, now: Now, out: &mut Vec<Effect>) {
         self.rebalance_if_possible(settings, now, out);
     }
 
-    /// The group goes on without this: whoever waits joins again, and finds it.
+    /// Discards the classic group after an upgrade and tells waiting members to rejoin.
     pub(crate) fn dissolve(mut self, out: &mut Vec<Effect>) {
         let error = ErrorCode::REBALANCE_IN_PROGRESS;
         for member in self.members.values_mut() {
@@ -322,11 +315,12 @@ impl Group {
         }
     }
 
-    /// Whether offsets may be committed within a transaction. Its producer need not say whose offsets they are: its own epoch keeps
-    /// others away then. That a rebalance is under way matters to nobody, as the member gives up its partitions after the transaction.
+    /// Validates a transactional offset commit. Member metadata is optional, as the producer epoch
+    /// provides fencing. Commits are allowed during a rebalance, because the member revokes its
+    /// partitions only after the transaction.
     ///
     /// # Errors
-    /// Kafka's code for why not.
+    /// If the member may not commit.
     pub fn check_transactional_commit(
         &self,
         member_id: &str,
@@ -346,7 +340,7 @@ impl Group {
 }
 
 impl State {
-    /// Kafka's name for it.
+    /// Returns Kafka's name for the state.
     pub fn name(self) -> &'static str {
         match self {
             State::Empty => "Empty",

@@ -32,7 +32,7 @@ pub struct SyncAnswer {
 }
 
 impl SyncAnswer {
-    /// A refusal.
+    /// Creates an error response.
     pub fn error(error: ErrorCode) -> Self {
         Self { error, protocol_type: None, protocol_name: None, assignment: Bytes::new() }
     }
@@ -71,7 +71,7 @@ impl Group {
         self.enter(State::PreparingRebalance, now);
     }
 
-    /// Ends the rebalance when nobody is waited for any more.
+    /// Completes the join phase once all members have joined.
     pub(super) fn complete_join_if_ready(
         &mut self,
         settings: &GroupSettings,
@@ -111,7 +111,7 @@ impl Group {
             self.remove_member(&id, out);
         }
         if !self.members.is_empty() && !self.elect_joined_leader() {
-            // Only static members, and none of them is here: their sessions decide.
+            // Only static members remain and none has rejoined. Wait for their sessions to expire.
             let deadline = now.monotonic_ms + self.rebalance_timeout_ms().max(1);
             self.rebalance = Some(Rebalance { deadline, initial: None });
             return;
@@ -148,7 +148,7 @@ impl Group {
         }
     }
 
-    /// A leader that has not joined this time gives way to a member that has.
+    /// Replaces a leader that has not rejoined with a member that has.
     fn elect_joined_leader(&mut self) -> bool {
         let joined = |id: &Str| self.members.get(id).is_some_and(|m| m.joining.is_some());
         if self.leader.as_ref().is_some_and(joined) {
@@ -163,7 +163,7 @@ impl Group {
         }
     }
 
-    /// Of the protocols that all members support, the one that most members prefer.
+    /// Selects the most preferred of the protocols that all members support.
     pub(super) fn choose_protocol(&self) -> Option<Str> {
         let common =
             |name: &Str| self.members.values().all(|member| member.supports(name.as_str()));
@@ -187,12 +187,11 @@ impl Group {
         votes.into_iter().find(|(_, n)| *n == most).map(|(name, _)| name)
     }
 
-    /// The longest that any member wants to be waited for.
     pub(super) fn rebalance_timeout_ms(&self) -> u64 {
         self.members.values().map(|m| timeout(m.rebalance_timeout_ms)).max().unwrap_or(0)
     }
 
-    /// Takes a member out; its waiting requests are told so. The caller starts a rebalance.
+    /// Removes a member and fails its pending requests. The caller starts a rebalance.
     pub(super) fn remove_member(&mut self, id: &str, out: &mut Vec<Effect>) {
         let Some(member) = self.members.remove(id) else { return };
         if let Some(request) = member.joining {
@@ -216,7 +215,7 @@ impl Group {
         }
     }
 
-    /// A member asks for its assignment; the leader brings everybody's.
+    /// Handles SyncGroup. The leader's request carries all assignments.
     pub fn sync(&mut self, sync: Sync, now: Now, out: &mut Vec<Effect>) {
         if let Err(error) = self.check_sync(&sync) {
             out.push(Effect::Synced(sync.request, SyncAnswer::error(error)));
@@ -238,7 +237,7 @@ impl Group {
         if let Some(member) = self.members.get_mut(&sync.member_id)
             && let Some(older) = member.syncing.replace(sync.request)
         {
-            // The client gave up on the older request, or it would not have sent another.
+            // A new request means that the client abandoned the previous one.
             let answer = SyncAnswer::error(ErrorCode::REBALANCE_IN_PROGRESS);
             out.push(Effect::Synced(older, answer));
         }
@@ -259,7 +258,7 @@ impl Group {
         if sync.generation != self.generation {
             return Err(ErrorCode::ILLEGAL_GENERATION);
         }
-        // The members may choose another protocol, or have been told another one by the consumer group that this one was.
+        // The protocol may still change, or differ from the one used before a downgrade.
         if self.state == State::PreparingRebalance {
             return Err(ErrorCode::REBALANCE_IN_PROGRESS);
         }
@@ -276,7 +275,7 @@ impl Group {
         }
     }
 
-    /// What was to be written is durable, or could not be written.
+    /// Handles the result of persisting the group.
     pub fn persisted(
         &mut self,
         persist: Persist,
@@ -288,7 +287,8 @@ impl Group {
         match persist {
             Persist::Emptied => {}
             Persist::Replaced { request, mut answer, .. } => {
-                // The rest of the group may have moved on meanwhile, also to another protocol; the member will notice by its generation.
+                // The group may have since rebalanced or changed protocol. The member detects that
+                // by its generation.
                 if let Err(error) = result {
                     answer = JoinAnswer::error(answer.member_id, error);
                 }
@@ -306,7 +306,7 @@ impl Group {
                     }
                 }
             }
-            // A rebalance has begun meanwhile: everybody was told to join again.
+            // A rebalance has since started, and all members were told to rejoin.
             Persist::Assignment { .. } => {}
         }
     }
@@ -333,7 +333,6 @@ impl Group {
         self.end_sync_phase();
     }
 
-    /// Answers all waiting syncs with an error.
     pub(super) fn answer_syncs(&mut self, error: ErrorCode, now: Now, out: &mut Vec<Effect>) {
         for member in self.members.values_mut() {
             if let Some(request) = member.syncing.take() {
@@ -362,7 +361,7 @@ impl Group {
         }
     }
 
-    /// When [`Group::tick`] has something to do, in monotonic milliseconds.
+    /// Returns when [`Group::tick`] is next due, in monotonic milliseconds.
     pub fn next_deadline(&self) -> Option<u64> {
         let members = self.members.values().filter_map(|member| member.deadline);
         let pending = self.pending.values().copied();
@@ -373,7 +372,7 @@ impl Group {
         members.chain(pending).chain(phases.into_iter().flatten()).min()
     }
 
-    /// Does what is due.
+    /// Processes expired timers.
     pub fn tick(&mut self, settings: &GroupSettings, now: Now, out: &mut Vec<Effect>) {
         let at = now.monotonic_ms;
         self.pending.retain(|_, forget_at| *forget_at > at);
@@ -390,7 +389,7 @@ impl Group {
         let mut expired = Vec::new();
         for member in self.members.values_mut().filter(|m| m.deadline.is_some_and(|d| d <= at)) {
             if waits_for_us(member) {
-                // It will get a new session with its answer.
+                // The session restarts when the response is sent.
                 member.deadline = None;
             } else {
                 expired.push(member.id.clone());
@@ -399,11 +398,11 @@ impl Group {
         expired
     }
 
-    /// Members that got a generation and never came for their assignment are taken for lost.
+    /// Removes members that joined but did not sync in time.
     fn sync_is_overdue(&mut self, settings: &GroupSettings, now: Now, out: &mut Vec<Effect>) {
         let Some(sync) = self.sync.take() else { return };
         if sync.missing.is_empty() {
-            // Everybody has synced, and the write of the assignment is still under way.
+            // All members have synced, but the assignment is still being written.
             let deadline = now.monotonic_ms + self.rebalance_timeout_ms().max(1);
             self.sync = Some(SyncPhase { deadline, ..sync });
             return;
@@ -419,7 +418,7 @@ impl Group {
     }
 }
 
-/// A member whose request waits here cannot send heartbeats; a new one is not waited for without end.
+/// Returns whether a pending request blocks the member's heartbeats. New members still time out.
 fn waits_for_us(member: &Member) -> bool {
     let waits = member.joining.is_some() || member.syncing.is_some() || member.committing > 0;
     !member.is_new && waits

@@ -11,7 +11,7 @@ use crate::streams::{Streams, StreamsGroup};
 use crate::subscription::subscribed_topics;
 use crate::uncommitted::Logged;
 
-/// How the members of a group talk to their coordinator. A group id has one protocol at a time.
+/// A group protocol. A group id uses one at a time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Protocol {
     Classic,
@@ -22,18 +22,16 @@ pub(crate) enum Protocol {
 /// A group with its offsets.
 #[derive(Debug)]
 pub struct Cell {
-    /// Its members and generation, if it uses the classic protocol; else nobody is in it.
+    /// The classic group, which is empty if another protocol is in use.
     pub group: Group,
-    /// The group, if it uses the new protocol.
     pub(crate) consumer: Option<Box<Consumer>>,
-    /// The group, if it uses the streams protocol.
     pub(crate) streams: Option<Box<Streams>>,
     pub(crate) pending: Pending,
-    /// What it has committed.
+    /// The committed offsets.
     pub offsets: Offsets,
-    /// Its records that are appended and not committed yet: the group must not be forgotten meanwhile.
+    /// Number of uncommitted records. The group must not be removed while there are any.
     pub commits_in_flight: usize,
-    /// The deadline that the timer knows of.
+    /// The scheduled deadline.
     pub wake_at: Option<u64>,
 }
 
@@ -51,38 +49,38 @@ impl Cell {
         }
     }
 
-    /// The group as decisions are made with it, if it uses the new protocol.
+    /// Returns the latest consumer group state, including uncommitted changes.
     pub(crate) fn latest(&self) -> Option<&ConsumerGroup> {
         let latest = self.consumer.as_ref()?.latest.as_ref()?;
-        // Members with the classic protocol take over a group that is empty, also when its tombstones cannot be written.
+        // Classic members take over an empty group even if its tombstones cannot be written.
         Some(latest).filter(|of| !of.members.is_empty() || self.group.state() == State::Empty)
     }
 
-    /// The group as it may be shown, if it uses the new protocol.
+    /// Returns the committed consumer group state.
     pub fn consumer_group(&self) -> Option<&ConsumerGroup> {
         let committed = self.consumer.as_ref()?.committed.as_ref()?;
         Some(committed).filter(|of| !of.members.is_empty() || self.group.state() == State::Empty)
     }
 
-    /// The group as decisions are made with it, if it uses the streams protocol.
+    /// Returns the latest streams group state, including uncommitted changes.
     pub(crate) fn latest_streams(&self) -> Option<&StreamsGroup> {
         let latest = self.streams.as_ref()?.latest.as_ref()?;
         Some(latest).filter(|of| !of.is_empty() || self.group.state() == State::Empty)
     }
 
-    /// The group as it may be shown, if it uses the streams protocol.
+    /// Returns the committed streams group state.
     pub fn streams_group(&self) -> Option<&StreamsGroup> {
         let committed = self.streams.as_ref()?.committed.as_ref()?;
         Some(committed).filter(|of| !of.is_empty() || self.group.state() == State::Empty)
     }
 
-    /// Whether what a member of a consumer group or a streams group knows of itself is committed.
+    /// Returns whether a consumer or streams member's latest state is committed.
     pub(crate) fn is_committed(&self, member_id: &str) -> bool {
         self.consumer.as_ref().is_none_or(|of| of.is_committed(member_id))
             && self.streams.as_ref().is_none_or(|of| of.is_committed(member_id))
     }
 
-    /// What must be written so that the log knows no group of this id with another protocol.
+    /// Returns tombstones for this group's records in all protocols except `stays`.
     pub(crate) fn tombstones_besides(&self, stays: Protocol) -> Result<Vec<KeyValue>, EncodeError> {
         let (id, mut tombstones) = (self.group.id(), Vec::new());
         if stays != Protocol::Classic && self.group.protocol_type().is_some() {
@@ -99,7 +97,7 @@ impl Cell {
         Ok(tombstones)
     }
 
-    /// Does to the latest group what a record says, unless that is of the protocol whose group is already so.
+    /// Applies a record to the latest state, unless its protocol is `decided`.
     pub(super) fn apply(&mut self, entry: &Logged, decided: Option<Protocol>) {
         match entry {
             Logged::Consumer(_, change) if decided != Some(Protocol::Consumer) => {
@@ -112,26 +110,24 @@ impl Cell {
         }
     }
 
-    /// The deadline that comes first.
     pub(crate) fn next_deadline(&self) -> Option<u64> {
         let consumer = self.consumer.as_ref().and_then(|consumer| consumer.memory.timers.next());
         let streams = self.streams.as_ref().and_then(|streams| streams.memory.timers.next());
         self.group.next_deadline().into_iter().chain(consumer).chain(streams).min()
     }
 
-    /// Whether nobody is in it.
     pub(crate) fn has_no_members(&self) -> bool {
         self.group.state() == State::Empty
             && self.latest().is_none_or(|of| of.members.is_empty())
             && self.latest_streams().is_none_or(StreamsGroup::is_empty)
     }
 
-    /// A group that nothing would be lost of.
+    /// Returns whether the group can be removed without losing state.
     pub(super) fn is_idle(&self) -> bool {
         self.has_no_members() && self.next_deadline().is_none() && self.commits_in_flight == 0
     }
 
-    /// A group whose tombstone is committed, and that nobody has used since. Somebody may have been given an id to come back with.
+    /// Returns whether a deleted group is still unused. A pending member counts as use.
     pub(super) fn is_forgotten(&self) -> bool {
         self.group.state() == State::Empty
             && self.group.next_deadline().is_none()
@@ -141,7 +137,7 @@ impl Cell {
             && self.offsets.is_empty()
     }
 
-    /// What must be written to forget the group without its offsets.
+    /// Returns the tombstones that delete the group but not its offsets.
     pub(super) fn group_tombstones(&self) -> Result<Vec<KeyValue>, EncodeError> {
         match (self.latest(), self.latest_streams()) {
             (Some(group), _) => group.tombstones(self.group.id()),

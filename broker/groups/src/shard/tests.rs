@@ -63,7 +63,7 @@ fn tombstones(records: Vec<KeyValue>) -> Vec<(String, Option<String>)> {
 }
 
 #[test]
-fn the_last_record_of_a_key_counts() {
+fn last_record_per_key_wins() {
     let gone = Entry::Group { group: "gone".into(), value: None };
     let shard = replay(vec![
         offset("g", "t", Some(1)),
@@ -104,7 +104,7 @@ impl Log {
         shard.committed(self.0.len() as i64, at(0));
     }
 
-    /// What the next coordinator knows.
+    /// Loads the log as a new coordinator would.
     fn load(&self) -> Shard<()> {
         let entry =
             |(at, (key, value)): (i64, &KeyValue)| record::decode(key, value.as_ref(), at).unwrap();
@@ -125,7 +125,7 @@ fn offsets(shard: &Shard<()>) -> Vec<(String, String, i64)> {
 }
 
 #[test]
-fn sweeping_forgets_what_nobody_needs() {
+fn sweep_removes_expired_offsets_and_groups() {
     let (mut shard, mut log) = (Shard::default(), Log::default());
     for id in ["simple", "left-long-ago", "left-just-now", "in-use"] {
         log.commit(&mut shard, &committed(1), (id, "t"));
@@ -161,7 +161,7 @@ fn sweeping_forgets_what_nobody_needs() {
 }
 
 #[test]
-fn an_expired_offset_is_left_alone_while_a_newer_commit_waits() {
+fn pending_commit_prevents_expiry() {
     let (mut shard, mut log) = (Shard::default(), Log::default());
     log.commit(&mut shard, &committed(1), ("g", "t"));
     log.all_committed(&mut shard);
@@ -176,7 +176,7 @@ fn an_expired_offset_is_left_alone_while_a_newer_commit_waits() {
 }
 
 #[test]
-fn offsets_of_deleted_topics_go_and_other_offsets_stay() {
+fn removes_only_offsets_of_deleted_topics() {
     let (mut shard, mut log) = (Shard::default(), Log::default());
     let (old, new) = (Uuid([1; 16]), Uuid([2; 16]));
     let of = |topic_id, offset| CommittedOffset { topic_id, ..committed(offset) };
@@ -186,7 +186,7 @@ fn offsets_of_deleted_topics_go_and_other_offsets_stay() {
     log.all_committed(&mut shard);
     assert!(shard.forget_missing_topics(|id| *id == old).unwrap().is_empty());
     assert_eq!(shard.forget_missing_topics(|_| false).unwrap().len(), 3);
-    // Neither is committed yet: one for the topic of today, one for one that is gone.
+    // Two uncommitted writes: one for the current topic and one for a deleted topic.
     log.commit(&mut shard, &of(new, 2), ("g", "made-anew"));
     log.commit(&mut shard, &of(old, 2), ("late", "deleted"));
     let deleted = [("deleted".into(), old), ("made-anew".into(), old)];
@@ -203,7 +203,7 @@ fn offsets_of_deleted_topics_go_and_other_offsets_stay() {
 }
 
 #[test]
-fn a_group_is_deleted_with_what_waits_to_be_committed() {
+fn group_deletion_includes_uncommitted_offsets() {
     let (mut shard, mut log) = (Shard::default(), Log::default());
     log.commit(&mut shard, &committed(1), ("g", "t"));
     log.all_committed(&mut shard);
@@ -225,9 +225,8 @@ fn a_group_is_deleted_with_what_waits_to_be_committed() {
     assert_eq!((offsets(&shard), offsets(&log.load())), (want.to_vec(), want.to_vec()));
 }
 
-/// Whatever is written in whatever order: the next coordinator finds in the log what this one has answered.
 #[test]
-fn memory_and_log_never_part() {
+fn memory_and_log_never_diverge() {
     for seed in 0..300 {
         let mut random = fastrand::Rng::with_seed(seed);
         let (mut shard, mut log) = (Shard::default(), Log::default());
@@ -273,7 +272,7 @@ fn batch(base_offset: i64, records: &[KeyValue]) -> Batch {
 }
 
 #[test]
-fn records_that_cannot_be_read_are_skipped_and_the_others_count() {
+fn skips_unreadable_records() {
     let good =
         |at| record::offset_record(&"g".into(), &"t".into(), 0, Some(&committed(at))).unwrap();
     let one_byte = (bytes::Bytes::from_static(b"x"), None);
@@ -290,7 +289,7 @@ fn records_that_cannot_be_read_are_skipped_and_the_others_count() {
 }
 
 #[test]
-fn what_was_found_uncommitted_is_not_shown() {
+fn loaded_uncommitted_records_are_not_visible() {
     let of = |id: &'static str, at| {
         record::offset_record(&id.into(), &"t".into(), 0, Some(&committed(at))).unwrap()
     };

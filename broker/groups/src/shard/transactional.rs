@@ -1,4 +1,4 @@
-//! What a [`Shard`] knows of transactions.
+//! Transaction handling in a [`Shard`].
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
@@ -10,7 +10,7 @@ use crate::transactional::EndedTransaction;
 use crate::uncommitted::{OffsetKey, TransactionalOffset};
 
 impl<W> Shard<W> {
-    /// A marker is committed: the group has the offsets of that transaction now, or nobody will.
+    /// Applies or discards a transaction's offsets once its marker is committed.
     pub(crate) fn end(&mut self, ended: &EndedTransaction) {
         for (group, topic, partition, committed) in self.running.end(ended) {
             if let Some(cell) = self.cells.get_mut(&group).filter(|_| ended.is_commit) {
@@ -19,7 +19,7 @@ impl<W> Shard<W> {
         }
     }
 
-    /// What running transactions have written for each partition, committed or not.
+    /// Returns the offsets of open transactions, including uncommitted writes.
     pub(super) fn transactional(&self) -> HashMap<OffsetKey<'_>, Vec<&CommittedOffset>> {
         let mut all: HashMap<_, Vec<_>> = HashMap::new();
         for (_, key, committed) in self.running.iter() {
@@ -31,7 +31,7 @@ impl<W> Shard<W> {
         all
     }
 
-    /// The partitions of a group for which a transaction that may have ended has written an offset.
+    /// Returns the group's partitions with offsets from a transaction that may have ended.
     pub(crate) fn ending_offsets(&self, group_id: &str) -> BTreeSet<(Str, i32)> {
         let committing = |id| self.uncommitted.ended().any(|e| e.producer_id == id && e.is_commit);
         let running = self.running.iter().map(|(producer, key, _)| (producer, key));
@@ -41,7 +41,7 @@ impl<W> Shard<W> {
         ending.map(|(_, (_, topic, partition))| (Str::copy(topic), partition)).collect()
     }
 
-    /// The partitions for which a newer offset of a group than the one that is shown may count soon.
+    /// Returns the group's partitions whose visible offset may soon be superseded.
     pub(crate) fn unstable(&self, group_id: &str) -> HashSet<(&str, i32)> {
         let appended = self.uncommitted.transactional().map(TransactionalOffset::key);
         let appended = appended.filter(|key| key.0 == group_id).map(|(_, topic, p)| (topic, p));

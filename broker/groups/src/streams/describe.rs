@@ -14,7 +14,6 @@ use super::topology::Topology;
 use crate::consumer::Topics;
 
 impl StreamsGroup {
-    /// The group for StreamsGroupDescribe.
     pub(crate) fn describe(&self, id: &Str, topics: &dyn Topics) -> DescribedGroup {
         DescribedGroup {
             group_id: id.clone(),
@@ -59,7 +58,7 @@ fn assignment<'a>(tasks: impl Iterator<Item = &'a Task> + Clone) -> Assignment {
     }
 }
 
-/// Internal topics have the partitions that they need, as far as that can be said.
+/// Describes the topology, with the required partition counts of internal topics if known.
 fn topology(topology: &Topology, layout: &Layout) -> described::Topology {
     let config = |of: &TopicConfig| KeyValue { key: of.key.clone(), value: of.value.clone() };
     let topic = |of: &TopicInfo| described::TopicInfo {
@@ -79,7 +78,6 @@ fn topology(topology: &Topology, layout: &Layout) -> described::Topology {
     described::Topology { epoch: topology.epoch(), subtopologies }
 }
 
-/// The answer for a group that there is not.
 pub(crate) fn no_group(id: &Str) -> DescribedGroup {
     DescribedGroup {
         error_code: ErrorCode::GROUP_ID_NOT_FOUND.0,

@@ -12,7 +12,7 @@ use crate::consumer::{MemberState, Topics};
 use crate::machine::Now;
 use crate::timers::{Due, Timer};
 
-/// A decision about a group while it is made: what changes in memory is written down, or undone as a whole.
+/// A group update in progress. Its in-memory changes are all persisted or all rolled back.
 pub(crate) struct Edit<'a> {
     pub(super) group: &'a mut StreamsGroup,
     pub(super) memory: &'a mut Memory,
@@ -21,11 +21,11 @@ pub(crate) struct Edit<'a> {
     pub(crate) changes: Vec<Change>,
 }
 
-/// What decisions depend on besides the group.
+/// Inputs to an update other than the group.
 #[derive(Clone, Copy)]
 pub(crate) struct World<'a> {
     pub(crate) topics: &'a dyn Topics,
-    /// Another number whenever other topics were given.
+    /// Changes whenever the topic metadata is replaced.
     pub(crate) topics_version: u64,
     pub(crate) settings: &'a StreamsSettings,
     pub(crate) now: Now,
@@ -45,7 +45,7 @@ impl<'a> Edit<'a> {
         self.changes.push(change);
     }
 
-    /// The group's topology on the topics that exist now.
+    /// Resolves the topology against the current topics.
     pub(super) fn layout(&mut self) -> Arc<Layout> {
         let version = self.world.topics_version;
         if let Some((_, layout)) = self.memory.layout.as_ref().filter(|(of, _)| *of == version) {
@@ -58,7 +58,7 @@ impl<'a> Edit<'a> {
         layout
     }
 
-    /// Begins an epoch if members have changed, or anything else that the target assignment depends on.
+    /// Bumps the epoch if the members or any other assignment input changed.
     pub(super) fn update_epoch(&mut self, has_other_members: bool) {
         let layout = self.layout();
         let topology = self.group.topology.as_ref().filter(|_| layout.problem.is_none());
@@ -71,12 +71,13 @@ impl<'a> Edit<'a> {
         if has_other_members || epoch != self.group.epoch {
             epoch.number = epoch.number.max(FIRST_EPOCH).saturating_add(1);
             self.group.epoch = epoch;
-            // If only the first of several batches are written, the next coordinator has to know that the target is out of date.
+            // Write the epoch first, so the next coordinator sees a stale target after a partial
+            // write.
             self.changes.insert(0, Change::Group(Some(epoch)));
         }
     }
 
-    /// Makes a new target assignment if the group has changed. Returns why it has to wait, if it has to.
+    /// Recomputes the target if the group changed. Returns the reason if it is delayed.
     pub(super) fn update_target(&mut self) -> Option<&'static str> {
         let (epoch, now) = (self.group.epoch, self.world.now);
         if self.group.assignment_epoch >= epoch.number {
@@ -85,7 +86,7 @@ impl<'a> Edit<'a> {
         if now.monotonic_ms < self.memory.delayed_until_ms {
             return Some("The group waits for more members (streams.initial.rebalance.delay.ms).");
         }
-        // A clock that was set back does not stop it. Members without any task have nothing to do until then.
+        // Do not delay after a backward clock jump, or while members are idle without tasks.
         let since_ms = u64::try_from(now.wall_ms.saturating_sub(self.group.assigned_ms));
         let is_young = since_ms.is_ok_and(|ms| ms < self.world.settings.assignment_interval_ms);
         if is_young && !self.group.holders.is_empty() {
@@ -107,7 +108,6 @@ impl<'a> Edit<'a> {
         None
     }
 
-    /// The member's session begins anew.
     pub(crate) fn touch(&mut self, id: &str) {
         if let Some((id, _)) = self.group.members.get_key_value(id) {
             let at_ms = self.world.now.monotonic_ms + self.world.settings.session_timeout_ms;
@@ -115,7 +115,6 @@ impl<'a> Edit<'a> {
         }
     }
 
-    /// Takes out the members whose time is up.
     pub(crate) fn expire(&mut self, due: Due) {
         due.waiting.iter().for_each(|id| self.touch(id));
         let state = |id: &Str| self.group.members.get(id).map(|member| member.progress.state);
@@ -126,13 +125,12 @@ impl<'a> Edit<'a> {
         }
     }
 
-    /// Takes members out.
     pub(super) fn remove(&mut self, ids: &[Str]) {
         ids.iter().for_each(|id| self.remove_records(id));
         self.update_epoch(true);
         if self.group.is_empty() {
             self.memory.shutdown_by = None;
-            // Nobody waits for an assignment. Offsets age from now on.
+            // No member needs an assignment. Offset retention starts now.
             let made = (self.group.epoch.number, self.world.now.wall_ms);
             self.make(Change::Assignment(Some(made)));
         }

@@ -1,9 +1,10 @@
-//! Which members may commit and read offsets, and which offsets are in use.
+//! Offset validation and retention for streams groups.
 //!
-//! One step of a member towards its target: first it gives back what it must not have any more, then it gets what others have given
-//! back. Its states are those of a member of a consumer group. A task that changes its role is given back and assigned anew.
+//! Reconciles a member with its target, using the same states as consumer groups. It first revokes
+//! tasks, then receives those released by others. A task that changes role is revoked and
+//! reassigned.
 //!
-//! Which process answers interactive queries for which partitions (`application.server`).
+//! Maps interactive query endpoints (`application.server`) to partitions.
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -20,53 +21,53 @@ use super::topology::{Topology, inputs};
 use crate::consumer::{MemberState, Refusal, Topics, UNKNOWN_STATE};
 use crate::coordinator::{CommitPartition, Committer};
 
-/// The epoch of members before the group's first target assignment: 0 is that of a member that joins.
+/// The member epoch before the first target assignment. 0 is reserved for joining.
 pub(super) const FIRST_EPOCH: i32 = 1;
 
-/// A streams group as its records say.
+/// The persisted state of a streams group.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct StreamsGroup {
     pub(super) epoch: Epoch,
     pub(super) topology: Option<Arc<Topology>>,
-    /// The epoch that the target assignment was made for; 0: there is none.
+    /// The group epoch of the target assignment, or 0 if there is none.
     pub(super) assignment_epoch: i32,
-    /// When that was, milliseconds since 1970. The last member leaves an assignment for nobody.
+    /// Time of the target assignment in Unix milliseconds. An empty assignment is written when the
+    /// last member leaves.
     pub(super) assigned_ms: i64,
-    /// By id.
     pub(super) members: BTreeMap<Str, Member>,
-    /// What each member is to have.
+    /// Target assignments by member id.
     pub(super) target: BTreeMap<Str, Tasks>,
-    /// The members that have a copy of a task, or have not given it back yet.
+    /// The owners of each task, including pending revocations.
     pub(super) holders: HashMap<TaskId, BTreeSet<(Role, Str)>>,
     /// The sum of [`digest`] over all members.
     pub(super) endpoints_digest: u64,
 }
 
-/// A group's epoch with what a target assignment for it depends on, besides the members.
+/// The group epoch and the assignment inputs other than members.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Epoch {
-    /// Grows with every change that needs a new target assignment.
+    /// Incremented by every change that requires a new target assignment.
     pub(super) number: i32,
     /// Kafka's hash of the topics that the topology needs.
     pub(super) metadata_hash: i64,
-    /// The epoch of the topology, if the topics are as it needs them.
+    /// The topology epoch, if the topics satisfy the topology.
     pub(super) validated_topology: Option<i32>,
     pub(super) standby_replicas: usize,
 }
 
-/// What one record says about a streams group; `None` is a tombstone.
+/// A change to a streams group, stored as one record. `None` is a tombstone.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Change {
-    /// Without it there is no group.
+    /// The group epoch. The group exists only if this does.
     Group(Option<Epoch>),
     Topology(Option<Arc<Topology>>),
-    /// The epoch of the target assignment, and when that was made.
+    /// The epoch and timestamp of the target assignment.
     Assignment(Option<(i32, i64)>),
-    /// What a member is to have.
+    /// A member's target assignment.
     Target(Str, Option<Tasks>),
-    /// What a member says about itself.
+    /// A member's metadata.
     Profile(Str, Option<Box<Profile>>),
-    /// How far a member has come.
+    /// A member's current assignment.
     Progress(Str, Option<Progress>),
 }
 
@@ -77,16 +78,16 @@ pub enum StreamsState {
     Empty,
     /// Topics are missing, or do not have the partitions that the topology needs.
     NotReady,
-    /// A change waits for a new target assignment.
+    /// A new target assignment is pending.
     Assigning,
-    /// Members are on their way to the target.
+    /// Members are converging on the target assignment.
     Reconciling,
-    /// All members have what they are to have.
+    /// All members have reached the target assignment.
     Stable,
 }
 
 impl StreamsState {
-    /// Kafka's name for it.
+    /// Returns Kafka's name for the state.
     pub fn name(self) -> &'static str {
         match self {
             Self::Empty => "Empty",
@@ -98,7 +99,7 @@ impl StreamsState {
     }
 }
 
-/// A number that changes with a member's part in [`StreamsGroup::endpoints`]; 0 when it has none.
+/// Hashes a member's contribution to [`StreamsGroup::endpoints`], or returns 0 if it has none.
 pub(super) fn digest(member: &Member) -> u64 {
     let Some(endpoint) = &member.profile.user_endpoint else { return 0 };
     let mut hash = Xxh3::new();
@@ -108,7 +109,7 @@ pub(super) fn digest(member: &Member) -> u64 {
 }
 
 impl StreamsGroup {
-    /// Looks at all members.
+    /// Computes the state by scanning all members.
     pub fn state(&self) -> StreamsState {
         let reached = |member: &Member| member.progress.has_reached(self.target_epoch());
         if self.is_empty() {
@@ -124,22 +125,22 @@ impl StreamsGroup {
         }
     }
 
-    /// Whether it has no members.
+    /// Returns whether the group has no members.
     pub fn is_empty(&self) -> bool {
         self.members.is_empty()
     }
 
-    /// Without a record of its epoch a group is only what is left of one: not all of its tombstones were written.
+    /// Returns `false` for a group left over from a partial deletion.
     pub(crate) fn has_epoch(&self) -> bool {
         self.epoch.number > 0
     }
 
-    /// The epoch that members go to.
+    /// Returns the epoch on which members converge.
     pub(super) fn target_epoch(&self) -> i32 {
         self.assignment_epoch.max(FIRST_EPOCH)
     }
 
-    /// Does to a group what a record says; without a group nothing is there to delete.
+    /// Applies a record. Tombstones for a missing group are ignored.
     pub(crate) fn apply(group: &mut Option<Self>, change: &Change) {
         match change {
             Change::Group(None) => *group = None,
@@ -175,7 +176,7 @@ impl StreamsGroup {
                 self.put(id, Member { profile, progress: progress.clone() });
             }
             Change::Progress(id, None) => {
-                // Without its progress a member has left: the next record deletes it.
+                // A member without an assignment record has left. The next record deletes it.
                 if let Some(Member { profile, .. }) = self.take(id) {
                     self.put(id, Member { profile, progress: Progress::left() });
                 }
@@ -205,11 +206,11 @@ impl StreamsGroup {
         self.members.insert(id.clone(), member);
     }
 
-    /// Whether a member may commit offsets of these partitions. One that has not heard of its new epoch yet may, for the active tasks that
-    /// it had before and has not given back.
+    /// Validates an offset commit. A stale epoch is accepted for active tasks that the member owned
+    /// then and has not revoked.
     ///
     /// # Errors
-    /// [`ErrorCode::STALE_MEMBER_EPOCH`] and others: why not.
+    /// If the member may not commit, for example [`ErrorCode::STALE_MEMBER_EPOCH`].
     pub(crate) fn check_commit(
         &self,
         committer: &Committer,
@@ -242,7 +243,7 @@ impl StreamsGroup {
         Err(ErrorCode::STALE_MEMBER_EPOCH)
     }
 
-    /// Whether a member may read the group's offsets. Who does not say that it is one may.
+    /// Validates an offset fetch. Requests without a member id are allowed.
     ///
     /// # Errors
     /// As [`StreamsGroup::check_commit`].
@@ -255,26 +256,26 @@ impl StreamsGroup {
         if epoch == member.progress.epoch { Ok(()) } else { Err(ErrorCode::STALE_MEMBER_EPOCH) }
     }
 
-    /// The topics that its members read; none without members.
+    /// Returns the input topics, or none if the group is empty.
     pub(crate) fn topics(&self) -> BTreeSet<Str> {
         self.readers().filter(|_| !self.is_empty()).map(|(topic, _)| topic.clone()).collect()
     }
 
-    /// Since when it has had no members, milliseconds since 1970, as far as that is known.
+    /// Returns when the group became empty, in Unix milliseconds, if known.
     pub(crate) fn empty_since_ms(&self) -> Option<i64> {
         Some(self.assigned_ms).filter(|ms| self.is_empty() && *ms != 0)
     }
 
-    /// Each input topic with the id of the subtopology that reads it.
+    /// Returns each input topic with its subtopology id.
     fn readers(&self) -> impl Iterator<Item = (&Str, &Str)> {
         let all = self.topology.iter().flat_map(|topology| topology.subtopologies());
         all.flat_map(|of| inputs(of).map(|topic| (topic, &of.subtopology_id)))
     }
 
-    /// How far a member is after its next step; `None`: where it was. `owned` is what it says that it runs, if it says so.
+    /// Returns the member's next state, or `None` if unchanged. `owned` holds its reported tasks.
     ///
     /// # Errors
-    /// It must give up everything and join again.
+    /// If the member must drop all tasks and rejoin.
     pub(super) fn step(
         &self,
         id: &Str,
@@ -310,13 +311,13 @@ impl StreamsGroup {
                 state = MemberState::Unreleased;
             }
         }
-        // As long as the member has not said that it knows its epoch, it may come with the one before.
+        // The previous epoch stays valid until the member acknowledges the current one.
         let previous_epoch =
             if epoch == progress.epoch { progress.previous_epoch } else { progress.epoch };
         Progress { epoch, previous_epoch, state, assigned, revoking: Owned::new() }
     }
 
-    /// Whether no other member has a copy of a task that rules this one out.
+    /// Returns whether no other member holds a conflicting replica of the task.
     fn is_free(&self, (role, task): &Task, id: &Str, member: &Member) -> bool {
         let is_beside = |other: &Str| {
             let other = self.members.get(other);
@@ -327,8 +328,8 @@ impl StreamsGroup {
             .any(|(has, other)| (*has, *role) == (Role::Active, Role::Active) || is_beside(other))
     }
 
-    /// The `EndpointInformationEpoch`, which members only send back. It is a hash, not a counter: so it means the same to the next
-    /// coordinator, though no record has it. 0 while no member has an endpoint.
+    /// Returns the `EndpointInformationEpoch`, or 0 without endpoints. Members only echo it, so it
+    /// is a hash, which survives failover without being persisted.
     pub(super) fn endpoints_epoch(&self) -> i32 {
         match self.endpoints_digest {
             0 => 0,
@@ -336,7 +337,7 @@ impl StreamsGroup {
         }
     }
 
-    /// Each endpoint with the input partitions of the tasks that its members may run.
+    /// Returns each endpoint with the input partitions of its assigned tasks.
     pub(super) fn endpoints(&self, topics: &dyn Topics) -> Vec<EndpointToPartitions> {
         let mut by_endpoint: BTreeMap<(&Str, u16), BTreeSet<&Task>> = BTreeMap::new();
         for member in self.members.values() {
@@ -375,7 +376,7 @@ impl StreamsGroup {
     }
 }
 
-/// Whether a member may still run any of these.
+/// Returns whether the member may still run any task in `revoked`.
 fn still_has(owned: Option<&Tasks>, revoked: &Owned) -> bool {
     owned.is_none_or(|owned| revoked.keys().any(|task| owned.contains(task)))
 }

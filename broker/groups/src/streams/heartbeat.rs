@@ -1,10 +1,10 @@
-//! StreamsGroupHeartbeat: a member joins, stays or leaves.
+//! Handles StreamsGroupHeartbeat.
 //!
-//! Who sends a heartbeat, and whether it may.
+//! Heartbeat validation and member admission.
 //!
-//! What a member says about itself in its heartbeats.
+//! Member metadata from heartbeats.
 //!
-//! Why a member runs no tasks, or has to stop: the statuses in the answer to its heartbeat.
+//! Heartbeat response statuses, which explain why a member has no tasks or must stop.
 
 use std::sync::Arc;
 
@@ -25,10 +25,10 @@ use super::topology::Topology;
 use crate::consumer::{LEAVING, MemberState, NO_MEMBER, Refusal};
 use crate::timers::Timer;
 
-/// Internal topics that one heartbeat has created; the next ones create the others.
+/// Maximum internal topics created per heartbeat. Later heartbeats create the rest.
 const MAX_CREATED: usize = 200;
 
-/// A StreamsGroupHeartbeat request with what the connection says about its sender.
+/// A StreamsGroupHeartbeat request and its connection context.
 #[derive(Debug, Clone, Default)]
 pub struct StreamsHeartbeat {
     pub request: StreamsGroupHeartbeatRequest,
@@ -36,16 +36,16 @@ pub struct StreamsHeartbeat {
     pub client_host: Str,
 }
 
-/// The answer to a [`StreamsHeartbeat`].
+/// The response to a [`StreamsHeartbeat`].
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct StreamsAnswer {
     pub response: StreamsGroupHeartbeatResponse,
-    /// Whoever sends the response is to create them: the group runs no task until they exist.
+    /// Internal topics that the caller must create. No task runs until they exist.
     pub missing_topics: Vec<InternalTopic>,
 }
 
 impl StreamsAnswer {
-    /// The answer to a request that has changed nothing.
+    /// Creates the response to a rejected request.
     pub fn refused(error: ErrorCode, message: impl Into<Str>) -> Self {
         let response = StreamsGroupHeartbeatResponse {
             error_code: error.0,
@@ -56,7 +56,7 @@ impl StreamsAnswer {
     }
 }
 
-/// What a member may say about itself: its ids, its host for interactive queries, and its tags.
+/// Size limit for a member's ids, interactive query host and tags.
 const MAX_PROFILE_BYTES: usize = 16 * 1024;
 
 const FENCED: Refusal = Refusal(
@@ -64,10 +64,10 @@ const FENCED: Refusal = Refusal(
     "The member epoch does not match. The member must abandon its tasks and rejoin.",
 );
 
-/// Whether a request says what it must; gives the topology of a member that joins.
+/// Validates a request and returns the topology of a joining member.
 ///
 /// # Errors
-/// What is wrong with it.
+/// If a field is missing or invalid.
 pub(crate) fn check(request: &Request) -> Result<Option<Topology>, Refusal> {
     let joins = request.member_epoch == 0;
     let lists = [&request.active_tasks, &request.standby_tasks, &request.warmup_tasks];
@@ -109,7 +109,7 @@ fn profile_bytes(request: &Request) -> usize {
     tags.chain(host).chain(ids).map(|text| text.len() + 1).sum()
 }
 
-/// What a response can say about the group, by Kafka's `StatusCode`.
+/// A group status, as Kafka's `StatusCode`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Status {
     StaleTopology = 0,
@@ -121,10 +121,10 @@ pub enum Status {
 }
 
 impl Edit<'_> {
-    /// A heartbeat that was checked, with the topology that the check gave.
+    /// Handles a validated heartbeat and its topology.
     ///
     /// # Errors
-    /// Whatever has changed until then must be undone.
+    /// If the request is rejected. The caller must roll back partial changes.
     pub(crate) fn heartbeat(
         &mut self,
         beat: &StreamsHeartbeat,
@@ -155,7 +155,7 @@ impl Edit<'_> {
         let layout = self.layout();
         let member = self.group.members.get(&id).ok_or(NO_MEMBER)?;
         let assigned = &member.progress.assigned;
-        // An answer may have been lost. A member that has missed one says what it runs.
+        // A member that missed a response reports its tasks.
         let knows_less = request.member_epoch != member.progress.epoch
             || owned.is_some_and(|owned| !owned.iter().eq(assigned.keys()));
         if has_new_tasks || knows_less {
@@ -175,7 +175,7 @@ impl Edit<'_> {
         Ok(answer)
     }
 
-    /// Takes a member one step further; whether it may run other tasks then.
+    /// Advances the member's reconciliation. Returns whether its assignment changed.
     fn reconcile(&mut self, id: &Str, owned: Option<&Tasks>) -> Result<bool, Refusal> {
         let (Some(next), Some(member)) = (self.group.step(id, owned)?, self.group.members.get(id))
         else {
@@ -192,7 +192,7 @@ impl Edit<'_> {
         Ok(has_new_tasks)
     }
 
-    /// Lets a member in. The first one of an empty group says what its topology is.
+    /// Adds a member. The first member of an empty group sets the topology.
     pub(super) fn join(
         &mut self,
         id: &Str,
@@ -227,7 +227,7 @@ impl Edit<'_> {
         Ok(())
     }
 
-    /// Whether a member of the group is what it says.
+    /// Validates an existing member's id and epoch.
     pub(super) fn recognize(
         &self,
         request: &Request,
@@ -236,8 +236,8 @@ impl Edit<'_> {
         let member = self.group.members.get(&request.member_id);
         let member = member.filter(|_| self.group.topology.is_some()).ok_or(NO_MEMBER)?;
         let (progress, epoch) = (&member.progress, request.member_epoch);
-        // A member that has not got the answer with its new epoch comes once more with the one before. It has nothing then that the
-        // answer would have taken from it.
+        // After a lost response, the member retries with its previous epoch and owns no revoked
+        // tasks.
         let is_retry = epoch < progress.epoch
             && epoch == progress.previous_epoch
             && owned.is_some_and(|owned| owned.iter().all(|of| progress.assigned.contains_key(of)));
@@ -245,7 +245,6 @@ impl Edit<'_> {
         if is_known && !is_in_other_process(member, request) { Ok(()) } else { Err(FENCED) }
     }
 
-    /// A member leaves.
     pub(super) fn leave(&mut self, request: &Request) -> Result<(), Refusal> {
         let (id, _) = self.group.members.get_key_value(&request.member_id).ok_or(NO_MEMBER)?;
         let id = id.clone();
@@ -256,7 +255,7 @@ impl Edit<'_> {
         Ok(())
     }
 
-    /// Takes over what a member says about itself; whether any of it is new.
+    /// Updates the member's metadata. Returns whether it changed.
     pub(super) fn update_profile(&mut self, id: &Str, beat: &StreamsHeartbeat) -> bool {
         let before = self.group.members.get(id).map(|member| &member.profile);
         let profile = profile(beat, before.cloned().unwrap_or_default());
@@ -267,7 +266,8 @@ impl Edit<'_> {
         is_new
     }
 
-    /// All that hold for a member. `delay`: why the next assignment waits; `problem`: why no task can run.
+    /// Returns a member's statuses. `delay` is why assignment is delayed, and `problem` is why no
+    /// task can run.
     pub(super) fn statuses(
         &self,
         member: &Member,
@@ -293,7 +293,7 @@ impl Edit<'_> {
     }
 }
 
-/// The tasks that a member says it runs; `None`: the same as before.
+/// Returns the tasks that the member reports, or `None` if unchanged.
 fn owned(request: &StreamsGroupHeartbeatRequest) -> Option<Tasks> {
     let mut owned = Tasks::new();
     for (role, ids) in
@@ -310,7 +310,7 @@ fn is_in_other_process(member: &Member, request: &Request) -> bool {
     request.process_id.as_ref().is_some_and(|process| *process != member.profile.process_id)
 }
 
-/// What a request does not say stays as it was. Nothing of the result points into the request.
+/// Merges the request's fields into `profile`, copying them out of the request buffer.
 fn profile(beat: &StreamsHeartbeat, mut profile: Profile) -> Profile {
     let request = &beat.request;
     let take = |known: &mut Str, said: &Str| {

@@ -1,4 +1,4 @@
-//! What follows from a topology and the topics that exist: how many tasks there are, and how many partitions internal topics need.
+//! Derives task counts and internal topic partition counts from a topology and its topics.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -9,22 +9,23 @@ use super::heartbeat::Status;
 use super::topology::{Topology, copartition, inputs, partition_counts};
 use crate::consumer::{Topics, topics_hash};
 
-/// Tasks of one group: a member may get them all, and its record has to fit into a batch.
+/// Maximum tasks per group. One member may get them all, and its record must fit in a batch.
 pub(super) const MAX_TASKS: usize = 50_000;
-/// Topics that a status names; it counts the others.
+/// Maximum topics listed in a status. The rest are only counted.
 const MAX_NAMED: usize = 3;
 
-/// A repartition or changelog topic; `replication_factor` is 0 or -1 where the broker's default holds.
+/// A repartition or changelog topic; `replication_factor` is 0 or -1 where the broker's default
+/// holds.
 pub type InternalTopic = TopicInfo;
 
-/// A topology on the topics of one moment.
+/// A topology resolved against a snapshot of the topics.
 #[derive(Debug, Default)]
 pub(crate) struct Layout {
     /// Kafka's hash of the topics that the topology needs.
     pub(super) metadata_hash: i64,
-    /// Why no task can run, with a text for people.
+    /// The reason no task can run, with a message.
     pub(super) problem: Option<(Status, Str)>,
-    /// One for each subtopology, in their order; none while that cannot be said.
+    /// One per subtopology, in order. Empty while unresolved.
     pub(super) stages: Vec<Stage>,
     /// How many partitions each internal topic needs.
     pub(super) partitions: HashMap<Str, i32>,
@@ -37,7 +38,7 @@ pub(crate) struct Layout {
 pub(super) struct Stage {
     pub(super) subtopology: Str,
     pub(super) tasks: i32,
-    /// Whether they have changelogs: only those can have standby copies.
+    /// Whether the tasks have changelogs, which standbys require.
     pub(super) is_stateful: bool,
 }
 
@@ -63,7 +64,7 @@ impl Layout {
         }
     }
 
-    /// All source topics exist. The error says which topics have the wrong number of partitions.
+    /// Builds the layout once all source topics exist. Fails on mismatched partition counts.
     fn of_sources(
         topology: &Topology,
         existing: &dyn Fn(&str) -> Option<i32>,
@@ -111,7 +112,7 @@ impl Layout {
         Ok(layout)
     }
 
-    /// The tasks that members are to run: none while there is a problem.
+    /// Returns the tasks to assign, or none if there is a problem.
     pub(super) fn runnable(&self) -> &[Stage] {
         if self.problem.is_none() { &self.stages } else { &[] }
     }

@@ -10,42 +10,40 @@ pub(crate) struct Member {
     pub(super) progress: Progress,
 }
 
-/// What a member says about itself.
+/// Metadata reported by a member.
 pub(crate) type Profile = StreamsGroupMemberMetadataValue;
 
-/// How far a member has come towards its target.
+/// A member's current assignment and reconciliation state.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Progress {
-    /// The epoch that its next heartbeat has.
+    /// The epoch expected in the next heartbeat.
     pub(super) epoch: i32,
-    /// The one before: it may not have got the answer with the new one.
+    /// The previous epoch, in case the response with the new one was lost.
     pub(super) previous_epoch: i32,
     pub(super) state: MemberState,
-    /// What it may run.
     pub(super) assigned: Owned,
-    /// What it must give back before anything else.
     pub(super) revoking: Owned,
 }
 
 impl Member {
-    /// How long it may take to give tasks back.
+    /// Returns the time allowed for revoking tasks.
     pub(super) fn rebalance_timeout_ms(&self) -> u64 {
         u64::try_from(self.profile.rebalance_timeout_ms).unwrap_or(0)
     }
 }
 
 impl Progress {
-    /// That of a member of which only the last record is still to be deleted.
+    /// Returns the state of a departed member whose last tombstone is still pending.
     pub(super) fn left() -> Self {
         Self { epoch: LEAVING, previous_epoch: LEAVING, ..Self::default() }
     }
 
-    /// Whether it has all of a target.
+    /// Returns whether the member is fully reconciled to `target_epoch`.
     pub(super) fn has_reached(&self, target_epoch: i32) -> bool {
         self.state == MemberState::Stable && self.epoch == target_epoch
     }
 
-    /// Everything that the member may still be running.
+    /// Returns the tasks that are assigned or pending revocation.
     pub(super) fn tasks(&self) -> impl Iterator<Item = &Task> {
         self.assigned.keys().chain(self.revoking.keys())
     }

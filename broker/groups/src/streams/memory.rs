@@ -8,20 +8,20 @@ use super::settings::StreamsSettings;
 use crate::consumer::MemberState;
 use crate::timers::{Timer, Timers};
 
-/// What a coordinator knows about a group that the log does not say, and the next coordinator can do without.
+/// Transient group state that need not survive a coordinator failover.
 #[derive(Debug, Default)]
 pub(crate) struct Memory {
     pub(crate) timers: Timers,
-    /// That of the group's topology, with the version of the topics that it was made for.
+    /// The cached layout and its topics version.
     pub(super) layout: Option<(u64, Arc<Layout>)>,
-    /// Until then, on the monotonic clock, the first members wait for others.
+    /// End of the initial rebalance delay, in monotonic time.
     pub(super) delayed_until_ms: u64,
-    /// The member that has asked for all processes of the application to shut down. It holds until the group is empty.
+    /// The member that requested an application shutdown. Cleared when the group is empty.
     pub(super) shutdown_by: Option<Str>,
 }
 
 impl Memory {
-    /// Begins sessions for members that have none: the group was read back from the log.
+    /// Starts missing session timers after the group is loaded from the log.
     pub(crate) fn resume(&mut self, group: &StreamsGroup, settings: &StreamsSettings, now_ms: u64) {
         self.layout = None;
         for (id, member) in &group.members {

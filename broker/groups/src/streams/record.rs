@@ -1,4 +1,5 @@
-//! Kafka's records of streams groups in `__consumer_offsets` (`StreamsGroup…Key`, `StreamsGroup…Value`).
+//! Kafka's records of streams groups in `__consumer_offsets` (`StreamsGroup…Key`,
+//! `StreamsGroup…Value`).
 
 use std::sync::Arc;
 
@@ -20,7 +21,7 @@ use crate::consumer::record::{VERSION, record};
 use crate::record::{KeyValue, decode_versioned};
 
 impl StreamsGroup {
-    /// What must be written to forget a group with its members.
+    /// Returns the tombstones that delete the group and its members.
     pub(crate) fn tombstones(&self, id: &Str) -> Result<Vec<KeyValue>, EncodeError> {
         let mut removal = Vec::new();
         removal.extend(self.members.keys().map(|id| Change::Progress(id.clone(), None)));
@@ -32,7 +33,6 @@ impl StreamsGroup {
     }
 }
 
-/// The record that says this about a group.
 pub(crate) fn write(group: &Str, change: &Change) -> Result<KeyValue, EncodeError> {
     let group_id = group.clone();
     match change {
@@ -65,7 +65,7 @@ pub(crate) fn write(group: &Str, change: &Change) -> Result<KeyValue, EncodeErro
     }
 }
 
-/// What a record says, and about which group; `None`: it is no record of a streams group.
+/// Decodes a record into a group id and a change. Returns `None` for other record types.
 pub(crate) fn read(
     key: &Bytes,
     value: Option<&Bytes>,
@@ -101,7 +101,7 @@ pub(crate) fn read(
     Ok(Some((Str::copy(&group_id), change)))
 }
 
-/// Reads a copy of a value: what is kept of it does not keep its whole batch in memory.
+/// Decodes a copy of the value, so the result does not keep the batch in memory.
 fn said<M: Message>(value: Option<&Bytes>) -> Result<Option<M>, DecodeError> {
     value.map(|value| decode_versioned(&Bytes::copy_from_slice(value))).transpose()
 }

@@ -1,4 +1,4 @@
-//! Epochs, targets and the progress of members as the values of Kafka's records, and back.
+//! Converts epochs and assignments to and from Kafka's record values.
 
 use protocol::messages::streams_group_current_member_assignment_value::TaskIds as OwnedIds;
 use protocol::messages::streams_group_metadata_value::LastAssignmentConfig;
@@ -16,7 +16,7 @@ use crate::consumer::MemberState;
 
 /// The only config that Kafka's assignor has.
 const STANDBY_REPLICAS: &str = "num.standby.replicas";
-/// The numbers of members' states; they are not those of consumer groups.
+/// Member state codes, which differ from those of consumer groups.
 const STATES: [(i8, MemberState); 3] =
     [(1, MemberState::Stable), (2, MemberState::Unrevoked), (3, MemberState::Unreleased)];
 
@@ -84,7 +84,7 @@ fn owned_value(owned: &Owned, role: Role) -> Vec<OwnedIds> {
 }
 
 pub(super) fn progress(value: ProgressValue) -> Progress {
-    // Kafka before 4.2 did not say in which epoch a task was assigned; it cannot have been after the member's.
+    // Kafka before 4.2 stored no assignment epochs. The member epoch is an upper bound.
     let member_epoch = value.member_epoch.max(0);
     let owned = |active: Vec<OwnedIds>, standby: Vec<OwnedIds>| {
         let mut owned = Owned::new();

@@ -2,14 +2,15 @@ use std::collections::HashMap;
 
 use protocol::Str;
 
-/// Kafka's configs of a streams group (`group.streams.…` of a broker, `streams.…` of a group); the defaults are Kafka's.
+/// Kafka's configs of a streams group (`group.streams.…` of a broker, `streams.…` of a group); the
+/// defaults are Kafka's.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StreamsSettings {
     /// `session.timeout.ms`
     pub session_timeout_ms: u64,
     /// `heartbeat.interval.ms`
     pub heartbeat_interval_ms: i32,
-    /// `assignment.interval.ms`: how long a new target assignment waits after the last one, for more changes.
+    /// `assignment.interval.ms`: the minimum interval between target assignments.
     pub assignment_interval_ms: u64,
     /// `initial.rebalance.delay.ms`: how long the first member of an empty group waits for others.
     pub initial_rebalance_delay_ms: u64,
@@ -32,11 +33,11 @@ impl Default for StreamsSettings {
     }
 }
 
-/// The settings of all streams groups, and what single groups have instead.
+/// Default streams group settings and per-group overrides.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StreamsConfigs {
     pub all: StreamsSettings,
-    /// By id.
+    /// Overrides by group id.
     pub groups: HashMap<Str, StreamsSettings>,
 }
 

@@ -2,34 +2,33 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use protocol::Str;
 
-/// The id of a subtopology is compared and hashed once for each of its tasks. Kafka Streams numbers them: "0", "1", and so on.
+/// Limited because the id is compared and hashed for every task. Kafka Streams uses "0", "1", and
+/// so on.
 pub(super) const MAX_SUBTOPOLOGY_ID_BYTES: usize = 255;
 
-/// A subtopology at work on one partition of each of its input topics.
+/// Identifies a task by subtopology and input partition.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct TaskId {
     pub(super) subtopology: Str,
     pub(super) partition: i32,
 }
 
-/// What a member does with a task.
+/// A member's role for a task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Role {
-    /// It processes the task's input.
+    /// Processes the task's input.
     Active,
-    /// It keeps a copy of the task's state.
+    /// Replicates the task's state.
     Standby,
 }
 
-/// A copy of a task.
 pub(crate) type Task = (Role, TaskId);
 
 pub(crate) type Tasks = BTreeSet<Task>;
 
-/// Tasks, each with the group's epoch in which the member got it; 0 for standby tasks, which commit nothing.
+/// Tasks and their assignment epochs. Standby tasks never commit and have epoch 0.
 pub(crate) type Owned = BTreeMap<Task, i32>;
 
-/// The tasks of these partitions of a subtopology.
 pub(super) fn of_partitions(
     role: Role,
     subtopology: &Str,
@@ -40,7 +39,7 @@ pub(super) fn of_partitions(
         .map(move |&partition| (role, TaskId { subtopology: subtopology.clone(), partition }))
 }
 
-/// Those of the tasks that have this role, as messages and records list them: one entry for each subtopology. The tasks ascend.
+/// Groups the sorted tasks of one role by subtopology, as in messages and records.
 pub(super) fn by_subtopology<'a, T>(
     tasks: impl IntoIterator<Item = &'a Task>,
     role: Role,

@@ -1,6 +1,6 @@
-//! What an application reads and writes, as its members say when they join.
+//! The application topology that members send when they join.
 //!
-//! How many partitions repartition topics need.
+//! Partition counts of repartition topics.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
@@ -17,10 +17,10 @@ use crate::consumer::Refusal;
 use crate::consumer::record::VERSION;
 use crate::record::encode;
 
-/// The size of a topology's record: it has to fit into a batch beside those of the first member.
+/// Size limit for a topology record, which shares a batch with the first member's records.
 const MAX_BYTES: usize = 512 * 1024;
 
-/// The topology of a group. Its subtopologies ascend by id.
+/// A group's topology, with subtopologies sorted by id.
 #[derive(Debug, PartialEq)]
 pub(crate) struct Topology(Value);
 
@@ -30,10 +30,10 @@ impl Topology {
         Self(value)
     }
 
-    /// That of a member that joins.
+    /// Parses a joining member's topology.
     ///
     /// # Errors
-    /// No application could run with it, whichever topics exist.
+    /// If the topology is invalid regardless of which topics exist.
     pub(super) fn of_request(sent: &request::Topology) -> Result<Self, Refusal> {
         if sent.epoch < 0 {
             let message = "The epoch of a topology can't be negative.";
@@ -49,7 +49,7 @@ impl Topology {
         if !all.is_sorted_by(|a, b| a.subtopology_id < b.subtopology_id) {
             return invalid("Two subtopologies have the same id.");
         }
-        // Answers list the partitions of each input: with a topic that is named many times they would have no limit.
+        // Responses list each input's partitions, so duplicates would make them unbounded.
         let mut read = HashSet::new();
         if !all.iter().flat_map(inputs).all(|topic| read.insert(topic)) {
             return invalid("The topology reads a topic twice.");
@@ -79,7 +79,7 @@ impl Topology {
         all.get(all.binary_search_by(|of| of.subtopology_id.cmp(id)).ok()?)
     }
 
-    /// The topics that must exist before any task runs, ascending.
+    /// Returns the topics that must exist before any task runs, sorted.
     pub(super) fn required_topics(&self) -> BTreeSet<&Str> {
         let all = self.subtopologies().iter();
         let changelogs = all.clone().flat_map(|of| &of.state_changelog_topics);
@@ -87,7 +87,6 @@ impl Topology {
     }
 }
 
-/// The topics that the tasks of a subtopology read.
 pub(super) fn inputs(of: &Subtopology) -> impl Iterator<Item = &Str> {
     of.source_topics.iter().chain(of.repartition_source_topics.iter().map(|topic| &topic.name))
 }
@@ -127,7 +126,7 @@ fn check(of: &Subtopology) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Nothing of it points into the request.
+/// Copies a subtopology out of the request buffer.
 fn subtopology(sent: &request::Subtopology) -> Subtopology {
     let names = |names: &[Str]| names.iter().map(|name| Str::copy(name)).collect();
     let group = |group: &request::CopartitionGroup| CopartitionGroup {
@@ -159,8 +158,8 @@ fn topic(sent: &request::TopicInfo) -> TopicInfo {
     }
 }
 
-/// How many partitions repartition topics get: as many as the topology says, or else as the widest input of the subtopologies that write
-/// to them. One that no records can reach is left out.
+/// Returns each repartition topic's partition count: the declared one, or else the maximum of its
+/// writers' inputs. Unreachable topics are omitted.
 pub(super) fn partition_counts(
     topology: &Topology,
     existing: impl Fn(&str) -> Option<i32>,
@@ -178,7 +177,7 @@ pub(super) fn partition_counts(
         }
         widths.extend(of.source_topics.iter().filter_map(|name| Some((existing(name)?, of))));
     }
-    // The widest input goes first, as far downstream as it gets: so the first number that a topic is given is its greatest.
+    // Propagate the largest count first, so the first count a topic gets is its maximum.
     widths.sort_by_key(|(width, _)| *width);
     let mut visited = BTreeSet::new();
     while let Some((width, of)) = widths.pop() {
@@ -195,7 +194,7 @@ pub(super) fn partition_counts(
     counts
 }
 
-/// Gives the repartition topics of a group the same number of partitions as those of its topics that cannot be chosen.
+/// Aligns the repartition topics of a copartition group with its fixed partition counts.
 pub(super) fn copartition<'a>(
     of: &'a Subtopology,
     group: &CopartitionGroup,

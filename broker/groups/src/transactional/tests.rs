@@ -17,7 +17,7 @@ fn offset(producer_id: i64, partition: i32, log_offset: i64) -> TransactionalOff
 }
 
 #[test]
-fn nothing_is_left_of_transactions_that_ended() {
+fn ended_transactions_leave_no_state() {
     let ends: [fn(&mut RunningTransactions); 2] = [
         |running| {
             for producer_id in [1, 2] {

@@ -1,4 +1,4 @@
-//! The brokers' loads and the partitions that may move, while a plan is made: moves are tried out here.
+//! The planner's working state: broker loads and movable partitions.
 
 use protocol::Str;
 
@@ -6,7 +6,7 @@ use super::load::{Loads, Weight, is_at_rest, under_way};
 use super::{Blocked, Plan, Survey};
 use crate::image::MetadataImage;
 
-/// Exchanges in one plan, which bounds how long planning takes; the next plan goes on.
+/// Maximum swaps per plan, to bound planning time. The next plan continues.
 const MAX_EXCHANGES: usize = 300;
 
 /// A partition that may be moved.
@@ -14,9 +14,9 @@ const MAX_EXCHANGES: usize = 300;
 pub(super) struct Candidate {
     pub(super) topic: Str,
     partition: i32,
-    /// The brokers that hold it.
+    /// The current replicas.
     holders: Vec<i32>,
-    /// Those that shall hold it.
+    /// The planned replicas.
     pub(super) replicas: Vec<i32>,
     pub(super) weight: Weight,
 }
@@ -27,17 +27,17 @@ impl Candidate {
     }
 }
 
-/// What is there and what is planned so far.
+/// The current placement and the moves planned so far.
 #[derive(Debug, Clone)]
 pub(super) struct Board {
     pub(super) loads: Loads,
-    /// Partitions at rest, the smallest first: of equally good moves the cheapest is taken.
+    /// Partitions not being reassigned, smallest first, so ties go to the cheapest move.
     pub(super) candidates: Vec<Candidate>,
-    /// Partitions that may still be changed beside those that are.
+    /// Number of additional partitions that may be changed.
     pub(super) budget: usize,
-    /// Exchanges that may still be looked for.
+    /// Remaining swap attempts.
     pub(super) exchanges: usize,
-    /// Where something did not move for want of room: topic and broker.
+    /// Topic and destination of moves skipped for lack of disk space.
     refused: Vec<(Str, i32)>,
 }
 
@@ -68,30 +68,28 @@ impl Board {
         }
     }
 
-    /// Whether another exchange may be looked for.
     pub(super) fn may_exchange(&self) -> bool {
         self.budget > 0 && self.exchanges > 0
     }
 
-    /// Whether candidates may be changed: those that are changed already may be changed again.
+    /// Returns whether the budget covers these candidates. Already changed ones are free.
     pub(super) fn affords(&self, indexes: impl IntoIterator<Item = usize>) -> bool {
         let changed = |index: &usize| self.candidates.get(*index).is_some_and(|c| c.is_changed());
         indexes.into_iter().filter(|index| !changed(index)).count() <= self.budget
     }
 
-    /// Whether a candidate may give its replica on `from` to `to`, as far as racks and replicas go.
+    /// Returns whether rack and replica constraints allow the move.
     pub(super) fn may_go(&self, candidate: &Candidate, from: i32, to: i32) -> bool {
         candidate.replicas.contains(&from)
             && !candidate.replicas.contains(&to)
             && self.loads.keeps_racks(&candidate.replicas, from, to)
     }
 
-    /// Whether there is room for a candidate on `to`.
+    /// Returns whether `to` has disk space for the candidate.
     pub(super) fn fits(&self, candidate: &Candidate, to: i32) -> bool {
         candidate.holders.contains(&to) || self.loads.fits(to, candidate.weight.bytes)
     }
 
-    /// Changes a candidate's replicas.
     pub(super) fn assign(&mut self, index: usize, replicas: Vec<i32>) {
         let Some(candidate) = self.candidates.get_mut(index) else { return };
         let was_changed = candidate.is_changed();
@@ -105,7 +103,6 @@ impl Board {
         }
     }
 
-    /// Puts `to` into the place of `from`.
     pub(super) fn replace(&mut self, index: usize, from: i32, to: i32) {
         let Some(candidate) = self.candidates.get(index) else { return };
         let replaced = candidate.replicas.iter().map(|id| if *id == from { to } else { *id });
@@ -122,14 +119,14 @@ impl Board {
         }
     }
 
-    /// `topic` would have moved to `broker`, whose disk has no room for it.
+    /// Records that `broker` lacks the disk space for `topic`.
     pub(super) fn refuse(&mut self, topic: Str, broker: i32) {
         if self.refused.iter().all(|(_, known)| *known != broker) {
             self.refused.push((topic, broker));
         }
     }
 
-    /// The moves, and what did not move for want of room.
+    /// Returns the planned moves and those blocked by disk space.
     pub(super) fn plan(self, image: &MetadataImage) -> Plan {
         let mut plan = Plan::default();
         for candidate in self.candidates.into_iter().filter(Candidate::is_changed) {

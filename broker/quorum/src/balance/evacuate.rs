@@ -1,4 +1,4 @@
-//! Everything off brokers that go.
+//! Moves all replicas off brokers that are being removed.
 
 use std::collections::BTreeSet;
 
@@ -8,10 +8,10 @@ use super::load::{Loads, Weight, is_at_rest, size, under_way};
 use super::{Blocked, Plan, Sizes, Survey};
 use crate::image::{MetadataImage, PartitionImage};
 
-/// What is still on brokers that go.
+/// A summary of the replicas left on departing brokers.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Remaining {
-    /// Replicas, those that are on their way included.
+    /// Replicas, including those being moved.
     pub replicas: usize,
     /// Partitions that they lead.
     pub leaders: usize,
@@ -19,11 +19,11 @@ pub struct Remaining {
     pub moving: usize,
     /// Bytes of those replicas.
     pub bytes: u64,
-    /// Replicas that are not in sync, and can be.
+    /// Out-of-sync replicas that can catch up.
     pub behind: usize,
-    /// Replicas of partitions that have no leader until an unclean election gives them one. None of them will be in sync before.
+    /// Replicas of leaderless partitions, which cannot catch up before an unclean election.
     pub unelectable: usize,
-    /// Partitions of which no broker that is active, but these, has everything that was acknowledged.
+    /// Partitions for which no other active broker has all acknowledged records.
     pub sole: usize,
     /// The topics, sorted.
     pub topics: Vec<Str>,
@@ -33,7 +33,7 @@ pub struct Remaining {
     pub unelectable_topics: Vec<Str>,
 }
 
-/// What is still on `brokers`.
+/// Summarizes the replicas left on `brokers`.
 pub fn remaining(image: &MetadataImage, sizes: &Sizes, brokers: &[i32]) -> Remaining {
     let mut left = Remaining::default();
     let (mut topics, mut sole_topics) = (BTreeSet::new(), BTreeSet::new());
@@ -70,7 +70,7 @@ pub fn remaining(image: &MetadataImage, sizes: &Sizes, brokers: &[i32]) -> Remai
     left
 }
 
-/// The next moves off `leaving`, so many that at most `max_moving` partitions of the cluster are being moved.
+/// Plans the next moves off `leaving`, with at most `max_moving` in progress cluster-wide.
 pub fn evacuate(
     image: &MetadataImage,
     survey: &Survey,
@@ -95,7 +95,7 @@ pub fn evacuate(
                     continue;
                 }
             };
-            // A move that is under way to another broker that leaves is overridden; others wait for their turn.
+            // Override a move in progress to another departing broker. Other partitions wait.
             if room == 0 && is_at_rest(partition) {
                 continue;
             }
@@ -106,7 +106,7 @@ pub fn evacuate(
     plan
 }
 
-/// The replicas with others in the places of those that leave, or why there are none.
+/// Returns the replicas with departing brokers replaced, or the reason that is impossible.
 fn without(
     loads: &mut Loads,
     partition: &PartitionImage,

@@ -1,25 +1,24 @@
-//! Bytes on disk, and bytes a second written, from brokers that have too many of them.
+//! Balances disk usage and write throughput.
 //!
-//! Too many is above the mean by more than a fifth, and by more than a floor below which nobody notices. A step moves one
-//! replica to a broker with fewer replicas, or exchanges two, so that the numbers of replicas stay as even as they are. It is
-//! made only if it is worth it: if at least half of what goes comes off what is too many, or a twentieth of the mean. So small
-//! changes of what is measured lead to no move, and no large partition goes for a small gain.
+//! A broker is overloaded if it exceeds the mean by more than both 20% and an absolute floor. To
+//! keep replica counts balanced, a step either moves a replica to a broker with fewer replicas or
+//! swaps two. It must reduce the excess by half of the amount moved or by 5% of the mean. This
+//! prevents moves caused by noise, and large moves for small gains.
 
 use super::board::{Board, Candidate};
 use super::load::{Load, Weight};
 
-/// Above the mean by the mean divided by this is too many.
+/// A broker may exceed the mean by `mean / TOLERANCE`.
 const TOLERANCE: u64 = 5;
-/// A step is worth it that takes off the mean divided by this,
+/// A step is worthwhile if it gains `mean / GREAT_GAIN`.
 const GREAT_GAIN: u64 = 20;
-/// or what it moves divided by this,
+/// A step is also worthwhile if it gains `moved / FAIR_SHARE`.
 const FAIR_SHARE: u64 = 2;
-/// but never one that takes off less than the mean divided by this.
+/// Every step must gain at least `mean / MIN_GAIN`.
 const MIN_GAIN: u64 = 10_000;
-/// Partners that are looked at for one exchange: those that fit best by their weight.
+/// Maximum partners considered per swap, chosen by closest weight.
 const MAX_PARTNERS: usize = 16;
 
-/// What brokers shall have equal shares of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Resource {
     Disk,
@@ -36,7 +35,7 @@ impl Resource {
         }
     }
 
-    /// What one replica has of it (of what is sent: as the preferred leader of so many).
+    /// Returns one replica's usage. Outbound traffic is that of the preferred leader.
     fn weigh(self, weight: &Weight, replicas: usize) -> u64 {
         match self {
             Self::Disk => weight.bytes,
@@ -45,7 +44,7 @@ impl Resource {
         }
     }
 
-    /// Differences up to this are not worth a move: bytes, or bytes a second.
+    /// Returns the largest difference to ignore, in bytes or bytes per second.
     fn floor(self) -> u64 {
         match self {
             Self::Disk => 1024 * 1024 * 1024,
@@ -54,7 +53,7 @@ impl Resource {
     }
 }
 
-/// The most that a broker should have.
+/// Returns the load above which a broker is overloaded.
 fn limit(board: &Board, resource: Resource) -> u64 {
     let mean = board.loads.mean(|load| resource.of(load));
     mean.saturating_add((mean / TOLERANCE).max(resource.floor()))
@@ -75,21 +74,21 @@ impl Pair {
         Self { from: has(from), to: has(to), limit: limit(board, resource).into() }
     }
 
-    /// What the two would have less above the limit if `amount` went from one to the other.
+    /// Returns how much moving `amount` reduces the pair's excess.
     fn gain(&self, amount: i128) -> i128 {
         let excess = |has: i128| (has - self.limit).max(0);
         excess(self.from) + excess(self.to) - excess(self.from - amount) - excess(self.to + amount)
     }
 }
 
-/// What a step does: a replica (or the preference for one) goes one way, and another one may come back.
+/// A move of a replica or preferred leadership, with an optional move in return.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Exchange {
     pub(super) gives: usize,
     pub(super) takes: Option<usize>,
 }
 
-/// Makes steps until none is worth it; gives how many. What is above the limits of `first` does not grow.
+/// Applies all worthwhile steps and returns their count. The excess of `first` never grows.
 pub(super) fn even_out(board: &mut Board, resource: Resource, first: Option<Resource>) -> usize {
     let mut steps = 0;
     let step = |board: &Board, from: i32, to: i32| {
@@ -129,7 +128,7 @@ fn movable(board: &Board, from: i32, to: i32) -> Vec<usize> {
     board.candidates.iter().enumerate().filter(may).map(|(index, _)| index).collect()
 }
 
-/// The first step that is worth it: from the fullest broker that is above the limit, to the emptiest.
+/// Finds the first worthwhile step, from the most overloaded broker to the least loaded.
 pub(super) fn find(
     board: &Board,
     resource: Resource,
@@ -149,7 +148,7 @@ pub(super) fn find(
     None
 }
 
-/// The exchange that gains most and then copies least; `alone`: whether one may go with none coming back.
+/// Returns the swap with the highest gain, then the least copying. `alone` allows one-way moves.
 pub(super) fn best(
     board: &Board,
     resource: Resource,
@@ -192,7 +191,7 @@ pub(super) fn best(
         if alone {
             consider(None);
         }
-        // The lightest that still keeps `to` at its limit, and those that come after it.
+        // Start at the lightest partner that keeps `to` within its limit.
         let wanted = weigh(give).saturating_sub(room);
         let at = partners.partition_point(|(weight, _)| *weight < wanted);
         for (_, take) in partners.iter().skip(at).take(MAX_PARTNERS) {
@@ -202,7 +201,7 @@ pub(super) fn best(
     found.map(|(_, exchange)| exchange)
 }
 
-/// What all brokers together have above the limit.
+/// Returns the total excess of all brokers.
 #[cfg(test)]
 pub(super) fn above_limits(board: &Board, resource: Resource) -> u128 {
     let limit = limit(board, resource);

@@ -1,11 +1,9 @@
-//! Which replica of each partition is preferred as its leader. A reassignment that only changes the order of the replicas
-//! copies nothing.
+//! Balances preferred leaders by reordering replicas, which copies no data.
 
 use super::board::{Board, Candidate};
 use super::even::{Resource, best, find};
 
-/// Preferred leaders from brokers with most to brokers with fewer; where those are even, so that what is sent to consumers and
-/// followers is. Gives the steps made.
+/// Balances preferred leaders by count, then by outbound traffic. Returns the step count.
 pub(super) fn turn_leaders(board: &mut Board) -> usize {
     let mut steps = 0;
     while board.budget > 0
@@ -27,7 +25,7 @@ pub(super) fn turn_leaders(board: &mut Board) -> usize {
     steps
 }
 
-/// A partition whose preferred leader has at least two more than another of its replicas.
+/// Finds a partition whose preferred leader has at least two more leaderships than another replica.
 fn by_count(board: &Board) -> Option<(usize, i32)> {
     let led = |id: &i32| board.loads.brokers.get(id).map(|load| load.preferred);
     board.candidates.iter().enumerate().find_map(|(index, candidate)| {

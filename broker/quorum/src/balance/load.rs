@@ -1,4 +1,4 @@
-//! How much each broker has, while a plan is made.
+//! Broker loads during planning.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -8,13 +8,13 @@ use protocol::Str;
 use super::{Disk, Sizes, Survey};
 use crate::image::{MetadataImage, PartitionImage, TopicImage};
 
-/// What a replica of a partition costs its broker.
+/// The load of one replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct Weight {
     pub(super) bytes: u64,
-    /// Bytes a second that every replica takes.
+    /// Bytes per second written to each replica.
     pub(super) bytes_in: u64,
-    /// Bytes a second that consumers take from the leader.
+    /// Bytes per second that consumers read from the leader.
     pub(super) bytes_out: u64,
 }
 
@@ -25,35 +25,34 @@ impl Weight {
         Self { bytes, bytes_in: rate.bytes_in, bytes_out: rate.bytes_out }
     }
 
-    /// Bytes a second that the leader of so many replicas sends, to consumers and to followers.
+    /// Returns the bytes per second that the leader sends to consumers and followers.
     pub(super) fn sent(&self, replicas: usize) -> u64 {
         let followers = replicas.saturating_sub(1) as u64;
         self.bytes_out.saturating_add(self.bytes_in.saturating_mul(followers))
     }
 }
 
-/// What a broker has.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Load {
     pub(super) replicas: usize,
     pub(super) preferred: usize,
     pub(super) bytes: u64,
     pub(super) bytes_in: u64,
-    /// Sent by those that are preferred leaders.
+    /// Outbound traffic of its preferred leaders.
     pub(super) bytes_out: u64,
-    /// Bytes that may be brought to it; nothing when it has no room, or did not say.
+    /// Bytes that may be moved here. `None` if the disk is full or unreported.
     pub(super) room: Option<u64>,
 }
 
-/// The brokers that may get replicas, and what they have: what is under way counts as done.
+/// The loads of all destination brokers, counting moves in progress as complete.
 #[derive(Debug, Clone)]
 pub(super) struct Loads {
     pub(super) brokers: BTreeMap<i32, Load>,
-    /// Of all that are registered.
+    /// The racks of all registered brokers.
     racks: BTreeMap<i32, Str>,
-    /// [`Disk::headroom`] of those that have described their disks.
+    /// [`Disk::headroom`] of each broker that reported its disk.
     headrooms: BTreeMap<i32, u64>,
-    /// What brokers have on average, at the beginning; at least 1.
+    /// The initial mean load, at least 1.
     mean: Weight,
 }
 
@@ -120,7 +119,7 @@ impl Loads {
         }
     }
 
-    /// Adds replicas of a partition that `holders` hold: to the others its bytes will come, and take room there.
+    /// Adds a partition's replicas and reserves disk space on brokers not in `holders`.
     pub(super) fn place(&mut self, replicas: &[i32], holders: &[i32], weight: &Weight) {
         self.add(replicas, weight);
         for id in replicas.iter().filter(|id| !holders.contains(id)) {
@@ -130,7 +129,7 @@ impl Loads {
         }
     }
 
-    /// Takes back what [`Loads::place`] did.
+    /// Reverts [`Loads::place`].
     pub(super) fn displace(&mut self, replicas: &[i32], holders: &[i32], weight: &Weight) {
         self.remove(replicas, weight);
         for id in replicas.iter().filter(|id| !holders.contains(id)) {
@@ -140,7 +139,7 @@ impl Loads {
         }
     }
 
-    /// Whether a broker's disk has room for so much.
+    /// Returns whether the broker has disk space for `bytes`.
     pub(super) fn fits(&self, id: i32, bytes: u64) -> bool {
         let room = self.brokers.get(&id).and_then(|load| load.room);
         room.is_some_and(|room| room >= bytes)
@@ -150,9 +149,9 @@ impl Loads {
         self.racks.get(&id)
     }
 
-    /// The best new home for a replica beside `others`: in a rack that none of them is in, then with the fewest replicas,
-    /// then the least on its disk and its network, each as a share of what brokers have on average. Only those that hold the
-    /// partition already, and those whose disks have room for it.
+    /// Picks a broker for a new replica, among those that hold the partition or have space for it.
+    /// Prefers a rack not used by `others`, then the fewest replicas, then the lowest disk and
+    /// network load relative to the mean.
     pub(super) fn best_beside(
         &self,
         others: &[i32],
@@ -171,14 +170,14 @@ impl Loads {
         free.min_by_key(rank).map(|(id, _)| *id)
     }
 
-    /// How busy a broker is beside others, in thousandths of the average.
+    /// Returns a broker's load in thousandths of the mean.
     fn pressure(&self, load: &Load, leads: bool) -> u128 {
         let share = |part: u64, mean: u64| u128::from(part) * 1000 / u128::from(mean.max(1));
         let out = if leads { share(load.bytes_out, self.mean.bytes_out) } else { 0 };
         share(load.bytes, self.mean.bytes) + share(load.bytes_in, self.mean.bytes_in) + out
     }
 
-    /// Whether a partition is on as many racks with `to` in the place of `from`.
+    /// Returns whether replacing `from` with `to` preserves the partition's rack count.
     pub(super) fn keeps_racks(&self, replicas: &[i32], from: i32, to: i32) -> bool {
         let count = |ids: &mut dyn Iterator<Item = i32>| {
             let mut racks: Vec<&Str> = ids.filter_map(|id| self.rack(id)).collect();
@@ -190,16 +189,17 @@ impl Loads {
         count(&mut after) >= count(&mut replicas.iter().copied())
     }
 
-    /// Why none of the brokers that are not among `others` takes a partition; nothing if there is no such broker.
+    /// Explains why no broker outside `others` has capacity, or returns `None` if there is no such
+    /// broker.
     pub(super) fn no_room(&self, others: &[i32]) -> Option<String> {
-        // First one that did not say: it may have room.
+        // Report a broker with unknown disk usage first, since it may have space.
         let free = self.brokers.keys().filter(|id| !others.contains(id));
         let id = free.min_by_key(|id| self.headrooms.contains_key(id))?;
         Some(format!("no other broker can take it: {}", self.why_not_to(*id)))
     }
 
-    /// Why a broker's disk does not take a partition, and what to do. It names no number that changes with each write: the operator
-    /// copies the text into a status, and looks at an object again whenever its status changes.
+    /// Explains why a disk cannot take a partition, and what to do. The text has no volatile
+    /// numbers, because the operator copies it into a status and each change triggers a reconcile.
     pub(super) fn why_not_to(&self, id: i32) -> String {
         match self.headrooms.get(&id) {
             None => format!("broker {id} did not report its free disk space"),
@@ -216,13 +216,13 @@ pub(super) fn size(sizes: &Sizes, topic: &TopicImage, index: i32) -> u64 {
     sizes.get(&(topic.id, index)).copied().unwrap_or(0)
 }
 
-/// How many partitions are being moved.
+/// Returns the number of partitions being moved.
 pub fn under_way(image: &MetadataImage) -> usize {
     let all = image.topics().iter().flat_map(|topic| topic.iter());
     all.filter(|(_, partition)| is_moving(partition)).count()
 }
 
-/// Bytes of the replicas that are being made.
+/// Returns the total size of the replicas being added.
 pub fn bytes_under_way(image: &MetadataImage, sizes: &Sizes) -> u64 {
     let topics = image.topics();
     let all = topics.iter().flat_map(|topic| {
@@ -234,12 +234,12 @@ pub fn bytes_under_way(image: &MetadataImage, sizes: &Sizes) -> u64 {
     all.sum()
 }
 
-/// Whether a reassignment is under way that can complete: without a leader nothing is copied, and only an unclean election may bring one.
+/// Returns whether a reassignment is in progress and not blocked on an unclean election.
 fn is_moving(partition: &PartitionImage) -> bool {
     partition.is_reassigning() && !partition.is_unelectable()
 }
 
-/// Whether a partition may get another plan.
+/// Returns whether a new move may be planned for the partition.
 pub(super) fn is_at_rest(partition: &PartitionImage) -> bool {
     !partition.is_reassigning()
 }

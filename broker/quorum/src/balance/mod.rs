@@ -1,13 +1,12 @@
-//! Plans moves of partitions: off brokers that go ([`evacuate`]), on to brokers that have too few ([`spread`]),
-//! and to another number of replicas ([`resize`]).
+//! Plans partition reassignments to empty brokers ([`evacuate`]), balance load ([`spread`]) and
+//! change the replication factor ([`resize`]).
 //!
-//! Pure: from the image and what the brokers say of themselves ([`Survey`]: bytes of partitions, traffic, room on disks) to
-//! reassignments, a bounded number at a time. What is under way is in the image, so planning again after any interruption
-//! goes on where it was.
+//! Planning is a pure function from the image and a [`Survey`] of sizes, traffic and free space to
+//! a bounded number of reassignments. Moves in progress are in the image, so planning resumes after
+//! any interruption.
 //!
-//! Plans move as little as possible: a partition loses only replicas that must go, and replicas that are in the right place
-//! stay there. No plan fills a disk: a broker gets nothing that would leave less than [`Disk::headroom`] of it free, and
-//! nothing at all while it does not say how much there is.
+//! Plans move only the replicas that must move. They leave at least [`Disk::headroom`] free on each
+//! destination, and never target a broker that has not reported its free space.
 
 mod board;
 mod evacuate;
@@ -33,19 +32,20 @@ pub use traffic::{Rate, Traffic};
 use crate::controller::Reassignment;
 use crate::image::PartitionImage;
 
-/// What shall be moved next.
+/// The next batch of reassignments.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Plan {
-    /// To be asked for.
+    /// The reassignments to request.
     pub moves: Vec<Reassignment>,
     /// Bytes that will be copied.
     pub bytes: u64,
-    /// What cannot be moved.
+    /// Partitions that cannot be moved.
     pub blocked: Vec<Blocked>,
 }
 
 impl Plan {
-    /// Adds a move of a partition of `bytes`; those are copied to each broker that does not hold it yet.
+    /// Adds a move of a partition of `bytes`; those are copied to each broker that does not hold it
+    /// yet.
     fn add(
         &mut self,
         (topic, index): (&str, i32),
@@ -65,6 +65,6 @@ impl Plan {
 pub struct Blocked {
     /// The topic.
     pub topic: Str,
-    /// Why, and what to do.
+    /// The reason and the suggested action.
     pub why: String,
 }

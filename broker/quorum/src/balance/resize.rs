@@ -1,4 +1,4 @@
-//! More or fewer replicas of a topic.
+//! Changes a topic's replication factor.
 
 use std::cmp::Reverse;
 
@@ -6,18 +6,18 @@ use super::load::{Loads, Weight, is_at_rest, size, under_way};
 use super::{Blocked, Plan, Sizes, Survey};
 use crate::image::{MetadataImage, PartitionImage};
 
-/// How far a topic is from a number of replicas.
+/// The work left to reach a replication factor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Misfits {
-    /// Partitions that have another number of replicas, or are on their way to it.
+    /// Partitions that have not yet reached the replication factor.
     pub partitions: usize,
-    /// Those of them that are being moved.
+    /// How many of those are being moved.
     pub moving: usize,
-    /// Bytes that are still to be copied, at most: what is on its way counts in full.
+    /// Upper bound on the bytes left to copy. Moves in progress count in full.
     pub bytes: u64,
 }
 
-/// How far `topic` is from `factor` replicas of each partition; `None` if there is no such topic.
+/// Returns the work left to bring `topic` to `factor`, or `None` for an unknown topic.
 pub fn misfits(
     image: &MetadataImage,
     sizes: &Sizes,
@@ -40,9 +40,9 @@ pub fn misfits(
     Some(found)
 }
 
-/// The next moves towards `factor` replicas of each partition of `topic`, so many that at most `max_moving` partitions of the
-/// cluster are being moved; `None` if there is no such topic. A move that is under way to another number is
-/// overridden. New replicas go to racks that have none, then to brokers that have few; preferred leaders stay.
+/// Plans the next moves towards replication factor `factor`, with at most `max_moving` in progress
+/// cluster-wide. Returns `None` for an unknown topic. Moves towards another factor are overridden.
+/// New replicas prefer unused racks, then brokers with few replicas. Preferred leaders are kept.
 pub fn resize(
     image: &MetadataImage,
     survey: &Survey,
@@ -73,7 +73,7 @@ pub fn resize(
     Some(plan)
 }
 
-/// The replicas with some more or some fewer, or why there are no more.
+/// Returns the resized replica list, or the reason it cannot grow.
 fn resized(
     loads: &mut Loads,
     partition: &PartitionImage,
@@ -105,8 +105,8 @@ fn resized(
     Ok(replicas)
 }
 
-/// The position of the replica that is missed least: one that is down or behind, then one that shares its rack, then one on
-/// a broker with many. The first stays if it can: it is the preferred leader.
+/// Returns the index of the replica to remove: an offline or lagging one, then one that shares a
+/// rack, then one on a loaded broker. Keeps the preferred leader if possible.
 fn worst(loads: &Loads, partition: &PartitionImage, replicas: &[i32]) -> Option<usize> {
     let rack = |id: i32| loads.rack(id);
     let rank = |&(position, id): &(usize, &i32)| {

@@ -1,9 +1,10 @@
-//! From brokers that have much on to brokers that have little.
+//! Balances load across brokers.
 //!
-//! In this order, and what comes later never undoes what came before: equally many replicas; bytes on disk; bytes a second
-//! written ([`even`](super::even)); then, copying nothing, equally many preferred leaders, and bytes a second that those
-//! send ([`leaders`](super::leaders)). Every step lowers that list of measures, so planning ends, and a plan made on the
-//! result of a whole plan is empty. (A whole one: few enough that neither the moves at a time nor the exchanges of a plan run out.)
+//! The goals, in priority order, are replica count, disk usage and write throughput
+//! ([`even`](super::even)), then preferred leader count and outbound traffic
+//! ([`leaders`](super::leaders)), which need no copying. Each step improves a goal without harming
+//! an earlier one, so planning terminates. Replanning yields an empty plan unless the move or swap
+//! limit was reached.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -15,8 +16,8 @@ use super::load::under_way;
 use super::{Plan, Survey};
 use crate::image::MetadataImage;
 
-/// The next moves towards brokers with equal shares, so many that at most `max_moving` partitions of the cluster are being
-/// moved; and, where nothing else is left to copy, changes of the preferred leader.
+/// Plans the next balancing moves, with at most `max_moving` in progress cluster-wide. Balances
+/// preferred leaders once nothing is left to copy.
 pub fn spread(image: &MetadataImage, survey: &Survey, max_moving: usize) -> Plan {
     let mut board = Board::of(image, survey, max_moving);
     let at_rest = under_way(image) == 0;
@@ -24,7 +25,7 @@ pub fn spread(image: &MetadataImage, survey: &Survey, max_moving: usize) -> Plan
         let mut steps = even_counts(&mut board);
         steps += even_out(&mut board, Resource::Disk, None);
         steps += even_out(&mut board, Resource::BytesIn, Some(Resource::Disk));
-        // Later ones may go by what is there when nothing moves any more.
+        // Later goals wait until no replicas are moving.
         if steps == 0 && at_rest && board.may_exchange() {
             steps += turn_leaders(&mut board);
         }
@@ -34,11 +35,11 @@ pub fn spread(image: &MetadataImage, survey: &Survey, max_moving: usize) -> Plan
     }
 }
 
-/// Replicas from brokers with most to brokers with fewest, as long as they differ by more than one; gives the steps made.
+/// Moves replicas until counts differ by at most one. Returns the step count.
 fn even_counts(board: &mut Board) -> usize {
     let mut steps = 0;
     loop {
-        // Who gets nothing now may get something when others have moved.
+        // A stuck broker may become a valid destination after other moves.
         let mut stuck = BTreeSet::new();
         let before = steps;
         while board.budget > 0
@@ -56,7 +57,7 @@ fn even_counts(board: &mut Board) -> usize {
     }
 }
 
-/// The broker with the fewest replicas that others may have too many beside.
+/// Returns the destination with the fewest replicas.
 fn least(board: &Board, stuck: &BTreeSet<i32>) -> Option<i32> {
     let most = board.loads.brokers.values().map(|load| load.replicas).max()?;
     let open = board.loads.brokers.iter().filter(|(id, _)| !stuck.contains(id));
@@ -64,7 +65,7 @@ fn least(board: &Board, stuck: &BTreeSet<i32>) -> Option<i32> {
     (most > load.replicas + 1).then_some(*id)
 }
 
-/// One replica to `to`, from a broker with as many more as possible.
+/// Moves one replica to `to` from the most loaded broker possible.
 fn step(board: &mut Board, to: i32) -> bool {
     let has = |id: i32| board.loads.brokers.get(&id).map_or(0, |load| load.replicas);
     let enough = has(to) + 1;

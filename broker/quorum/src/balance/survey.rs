@@ -1,4 +1,4 @@
-//! What the brokers say of what they hold: bytes of partitions, room on their disks, traffic.
+//! Broker reports of partition sizes, free disk space and traffic.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -7,23 +7,23 @@ use protocol::Uuid;
 use super::traffic::{Rate, Traffic};
 use crate::image::MetadataImage;
 
-/// Bytes of partitions, by topic id and index; those that are missing count as empty.
+/// Partition sizes in bytes, by topic id and index. Missing partitions count as empty.
 pub type Sizes = HashMap<(Uuid, i32), u64>;
 
-/// A plan leaves so much of a disk free, at least: a tenth of it, but not more than this many bytes. Partitions that are there
-/// grow, and a broker whose disk is full stops serving.
+/// Cap on the 10% of a disk that plans leave free. Partitions grow, and a broker with a full disk
+/// stops serving.
 const MAX_HEADROOM: u64 = 10 * 1024 * 1024 * 1024;
 
-/// What one broker says.
+/// One broker's report.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Report {
     /// Its node id.
     pub broker: i32,
     /// Bytes of the replicas that it holds.
     pub sizes: Vec<((Uuid, i32), u64)>,
-    /// Bytes of the volume that holds them, and those that are free (KIP-827); nothing when it could not say.
+    /// Total and free bytes of the volume (KIP-827), if known.
     pub disk: Option<(u64, u64)>,
-    /// The traffic of the partitions that it leads, as far as it has measured it; nothing when it did not answer.
+    /// Measured traffic of the partitions it leads. `None` if it did not respond.
     pub traffic: Option<Vec<((Uuid, i32), Rate)>>,
 }
 
@@ -34,35 +34,35 @@ pub struct Disk {
     pub total: u64,
     /// Bytes that are free.
     pub usable: u64,
-    /// Bytes that are on their way to it.
+    /// Bytes still to be copied to the disk.
     pub coming: u64,
 }
 
 impl Disk {
-    /// Bytes that a plan leaves free.
+    /// Returns the bytes that a plan leaves free.
     pub fn headroom(&self) -> u64 {
         (self.total / 10).min(MAX_HEADROOM)
     }
 
-    /// Bytes that may still be brought to it; nothing when less than the headroom is left already.
+    /// Returns the bytes that may be moved here, or `None` if less than the headroom is free.
     pub fn room(&self) -> Option<u64> {
         self.usable.saturating_sub(self.coming).checked_sub(self.headroom())
     }
 }
 
-/// What is known of the brokers beside the metadata.
+/// The combined reports of all brokers.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Survey {
-    /// The largest size that any replica of each partition has.
+    /// The size of each partition's largest replica.
     pub sizes: Sizes,
-    /// By broker. One that is missing gets nothing: it might have no room.
+    /// Disks by broker. A missing broker might be full, so it gets no replicas.
     pub disks: BTreeMap<i32, Disk>,
-    /// What clients write and read.
+    /// Produce and consume rates.
     pub traffic: Traffic,
 }
 
 impl Survey {
-    /// Puts together what brokers said.
+    /// Combines broker reports.
     pub fn of(image: &MetadataImage, reports: &[Report]) -> Self {
         let mut sizes = Sizes::new();
         for (partition, bytes) in reports.iter().flat_map(|report| &report.sizes) {
@@ -79,7 +79,7 @@ impl Survey {
     }
 }
 
-/// Bytes that a broker lacks of the replicas that are being made on it.
+/// Returns the bytes that a broker has yet to copy for its new replicas.
 fn coming(image: &MetadataImage, sizes: &Sizes, report: &Report) -> u64 {
     let has: HashMap<_, _> = report.sizes.iter().copied().collect();
     let mut coming = 0_u64;
@@ -101,7 +101,7 @@ mod tests {
     use crate::record::{MetadataRecord, PartitionChange};
 
     #[test]
-    fn the_largest_replica_counts_and_what_is_on_its_way_takes_room() {
+    fn uses_largest_replica_and_reserves_incoming_bytes() {
         let image = cluster(&[(1, None), (2, None), (3, None)], 1, 2);
         let id = image.topic("t").unwrap().id;
         let adding = PartitionChange {
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tenth_is_kept_free_and_of_large_disks_less() {
+    fn headroom_is_ten_percent_up_to_a_cap() {
         let disk = |total, usable| Disk { total, usable, coming: 0 };
         assert_eq!(disk(1_000, 100).room(), Some(0));
         assert_eq!(disk(1_000, 99).room(), None);

@@ -1,4 +1,4 @@
-//! Clusters to plan for.
+//! Test clusters for the planner.
 
 use std::collections::HashMap;
 
@@ -54,7 +54,6 @@ pub(super) fn join(image: &MetadataImage, id: i32, rack: Option<&str>) -> Metada
     image.with(&records).unwrap()
 }
 
-/// A broker of [`cluster`] that is not heard from any more.
 pub(super) fn fence(image: &MetadataImage, id: i32) -> MetadataImage {
     let change = BrokerChange {
         broker_id: id,
@@ -66,7 +65,6 @@ pub(super) fn fence(image: &MetadataImage, id: i32) -> MetadataImage {
     image.with(&[MetadataRecord::BrokerChange(change)]).unwrap()
 }
 
-/// Only these are in sync.
 pub(super) fn with_isr(image: &MetadataImage, partition: i32, isr: &[i32]) -> MetadataImage {
     let topic_id = image.topic("t").unwrap().id;
     let change =
@@ -74,14 +72,14 @@ pub(super) fn with_isr(image: &MetadataImage, partition: i32, isr: &[i32]) -> Me
     image.with(&[MetadataRecord::PartitionChange(change)]).unwrap()
 }
 
-/// A partition that nobody leads, and of which nobody is in sync.
+/// Returns a change that clears the leader and the ISR.
 pub(super) fn leaderless(image: &MetadataImage, partition: i32) -> PartitionChange {
     let topic_id = image.topic("t").unwrap().id;
     let isr = Some(Vec::new());
     PartitionChange { leader: Some(-1), isr, ..PartitionChange::of(topic_id, partition) }
 }
 
-/// As if every move had been carried out.
+/// Returns the image after all moves complete.
 pub(super) fn carry_out(image: &MetadataImage, plan: &Plan) -> MetadataImage {
     let topic_id = image.topic("t").unwrap().id;
     let change = |m: &Reassignment| {
@@ -104,14 +102,14 @@ pub(super) fn new_replicas(image: &MetadataImage, plan: &Plan) -> usize {
     plan.moves.iter().map(new).sum()
 }
 
-/// Disks with room for anything, and nothing that is known of partitions.
+/// Returns a survey with ample disk space and no partition data.
 pub(super) fn roomy(image: &MetadataImage) -> Survey {
     let disk = Disk { total: 1 << 50, usable: 1 << 49, coming: 0 };
     let disks = image.brokers().map(|broker| (broker.id, disk)).collect();
     Survey { disks, ..Survey::default() }
 }
 
-/// Partitions of [`cluster`]'s topic with so many bytes, bytes in and bytes out.
+/// Returns a survey of [`cluster`]'s topic with the given sizes, bytes in and bytes out.
 pub(super) fn measured(image: &MetadataImage, weights: &[(u64, u64, u64)]) -> Survey {
     let id = image.topic("t").unwrap().id;
     let keys = || (0..).map(|index| (id, index));

@@ -1,4 +1,4 @@
-//! What clients write to and read from partitions, as their leaders measure it.
+//! Partition traffic as measured by leaders.
 
 use std::collections::HashMap;
 
@@ -7,22 +7,22 @@ use protocol::Uuid;
 use super::survey::Report;
 use crate::image::MetadataImage;
 
-/// One in so many partitions may be without a measurement before nothing is planned by traffic: what is missing counts as
-/// nothing, and a broker whose partitions are not measured yet would look idle.
+/// Traffic is ignored if more than one in this many partitions is unmeasured, because their brokers
+/// would look idle.
 const TOLERATED_SHARE: usize = 10;
-/// Brokers that a note names.
+/// Maximum brokers listed in a note.
 const MAX_NAMED: usize = 5;
 
 /// A partition's traffic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Rate {
-    /// Bytes a second that producers write: every replica takes as many.
+    /// Bytes per second produced, which every replica receives.
     pub bytes_in: u64,
-    /// Bytes a second that consumers read from the leader.
+    /// Bytes per second that consumers read from the leader.
     pub bytes_out: u64,
 }
 
-/// What is known of all partitions' traffic.
+/// The known traffic of all partitions.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Traffic {
     rates: HashMap<(Uuid, i32), Rate>,
@@ -30,7 +30,7 @@ pub struct Traffic {
 }
 
 impl Traffic {
-    /// What leaders said of the partitions that they lead.
+    /// Collects the rates reported by each partition's leader.
     pub(super) fn of(image: &MetadataImage, reports: &[Report]) -> Self {
         let mut silent: Vec<String> = Vec::new();
         let mut rates = HashMap::new();
@@ -71,18 +71,18 @@ impl Traffic {
         Self { rates: HashMap::new(), note: Some(note) }
     }
 
-    /// These rates, all that there are.
+    /// Wraps a complete set of rates.
     #[cfg(test)]
     pub(super) fn known(rates: HashMap<(Uuid, i32), Rate>) -> Self {
         Self { rates, note: None }
     }
 
-    /// A partition's traffic: nothing when it is not known.
+    /// Returns a partition's traffic, or zero if unknown.
     pub fn rate(&self, topic_id: Uuid, partition: i32) -> Rate {
         self.rates.get(&(topic_id, partition)).copied().unwrap_or_default()
     }
 
-    /// What is not known, for people.
+    /// Returns a human-readable note about missing measurements.
     pub fn note(&self) -> Option<&str> {
         self.note.as_deref()
     }
@@ -96,7 +96,7 @@ mod tests {
     const BROKERS: [(i32, Option<&str>); 2] = [(1, None), (2, None)];
     const RATE: Rate = Rate { bytes_in: 10, bytes_out: 20 };
 
-    /// A broker's report of the partitions in `measured`, whoever leads them.
+    /// Builds a report for the partitions in `measured`, regardless of their leader.
     fn report(image: &MetadataImage, broker: i32, measured: Option<&[i32]>) -> Report {
         let id = image.topic("t").unwrap().id;
         let traffic = measured.map(|of| of.iter().map(|index| ((id, *index), RATE)).collect());
@@ -104,19 +104,19 @@ mod tests {
     }
 
     #[test]
-    fn leaders_are_believed_of_what_they_lead() {
+    fn uses_only_current_leaders_rates() {
         let image = cluster(&BROKERS, 2, 2);
         let id = image.topic("t").unwrap().id;
         let reports = [report(&image, 1, Some(&[0])), report(&image, 2, Some(&[1]))];
         let traffic = Traffic::of(&image, &reports);
         assert_eq!((traffic.rate(id, 0), traffic.rate(id, 1), traffic.note()), (RATE, RATE, None));
-        // Broker 1 has led partition 1, and does not any more.
+        // Broker 1 no longer leads partition 1.
         let reports = [report(&image, 1, Some(&[0, 1])), report(&image, 2, Some(&[]))];
         assert_eq!(Traffic::of(&image, &reports).rate(id, 1), Rate::default());
     }
 
     #[test]
-    fn a_broker_that_does_not_tell_takes_all_traffic_out_of_the_plan() {
+    fn ignores_traffic_if_a_broker_does_not_report() {
         let image = cluster(&BROKERS, 2, 2);
         let id = image.topic("t").unwrap().id;
         let told = report(&image, 1, Some(&[0]));
@@ -125,13 +125,13 @@ mod tests {
             assert_eq!(traffic.rate(id, 0), Rate::default());
             assert!(traffic.note().unwrap().contains("broker 2 did not"), "{:?}", traffic.note());
         }
-        // One that is down leads nothing.
+        // An offline broker leads no partitions.
         let traffic = Traffic::of(&fence(&image, 2), &[told]);
         assert_eq!(traffic.rate(id, 0), RATE);
     }
 
     #[test]
-    fn few_partitions_without_a_measurement_count_as_idle_and_many_as_no_knowledge() {
+    fn tolerates_only_few_unmeasured_partitions() {
         let image = cluster(&BROKERS[..1], 20, 1);
         let id = image.topic("t").unwrap().id;
         let of = |measured: i32| {

@@ -5,49 +5,43 @@ use thiserror::Error;
 use super::{Command, Controller, Decision, Entropy};
 use crate::image::AclsImage;
 
-/// The most ACLs that one request may create or delete (Kafka's limit).
+/// Maximum ACLs created or deleted per request (Kafka's limit).
 const MAX_PER_REQUEST: usize = 10_000;
-/// The most ACLs that the cluster may have: bounds the image, snapshots and DescribeAcls answers.
+/// Maximum ACLs per cluster. Bounds the image, snapshots and DescribeAcls responses.
 const MAX_ACLS: usize = 100_000;
-/// The most bytes that an ACL may take in the metadata. Its resource name, principal and host take all but about 150 of them.
+/// Maximum encoded size of an ACL: resource name, principal, host and about 150 bytes more.
 const MAX_ACL_BYTES: usize = 2_048;
-/// The most bytes of ACLs that one request may create or delete: they are one frame of the log.
+/// Maximum bytes of ACLs per request, which must fit in one log frame.
 const MAX_REQUEST_BYTES: usize = 6 << 20;
-/// The most ACLs that the filters of one request may be compared with: the controller does nothing else meanwhile.
+/// Maximum filter comparisons per request, since they block the controller.
 const MAX_COMPARISONS: usize = 20_000_000;
 
-/// Creates ACLs (CreateAcls). One that exists is no error.
+/// Creates ACLs (CreateAcls). Existing ACLs are not an error.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CreateAcls(pub Vec<Acl>);
 
-/// Deletes the ACLs that filters select (DeleteAcls), all or none. The answer has those of each filter.
+/// Atomically deletes the ACLs that match the filters (DeleteAcls). Returns each filter's matches.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeleteAcls(pub Vec<AclFilter>);
 
-/// Why ACLs are not created or deleted.
+/// An error creating or deleting ACLs.
 #[derive(Debug, Error, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum AclError {
-    /// The cluster under another name.
     #[error("the cluster resource has the name {CLUSTER}")]
     ClusterName,
-    /// An empty name.
     #[error("the resource name is empty")]
     EmptyName,
-    /// The texts of the ACL are too long.
     #[error(
         "an ACL may take at most {MAX_ACL_BYTES} bytes: resource name, principal or host is too long"
     )]
     TooLong,
-    /// The cluster has as many ACLs as it may have.
     #[error("the cluster has {MAX_ACLS} ACLs, which is the limit: replace some by prefixed ones")]
     Full,
-    /// The request creates too many.
     #[error(
         "one request may create at most {MAX_PER_REQUEST} ACLs, or {MAX_REQUEST_BYTES} bytes of them"
     )]
     TooManyCreations,
-    /// The request deletes too many.
     #[error(
         "the filters of one request may select at most {MAX_PER_REQUEST} ACLs, or {MAX_REQUEST_BYTES} bytes of them"
     )]
@@ -58,7 +52,7 @@ pub enum AclError {
 }
 
 impl AclError {
-    /// Kafka's code for it.
+    /// Returns the Kafka error code.
     pub fn code(&self) -> ErrorCode {
         match self {
             Self::Full | Self::TooManyCreations => ErrorCode::POLICY_VIOLATION,

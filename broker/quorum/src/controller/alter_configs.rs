@@ -10,33 +10,33 @@ use crate::record::{ConfigResource, MetadataRecord};
 /// Changes dynamic configs of topics, brokers, groups (IncrementalAlterConfigs, AlterConfigs).
 #[derive(Debug, Clone, PartialEq)]
 pub struct AlterConfigs {
-    /// Each is answered by itself: all of its changes are made, or none.
+    /// The resources. Each is changed atomically and has a separate result.
     pub resources: Vec<ResourceChange>,
-    /// Only check.
+    /// Whether to validate without applying.
     pub validate_only: bool,
 }
 
 /// The changes of one resource.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ResourceChange {
-    /// Whose configs.
+    /// The resource to configure.
     pub resource: ConfigResource,
-    /// Key → what to do.
+    /// The operation for each key.
     pub changes: Vec<(String, ConfigOp)>,
     /// Remove every config that is not named (the old AlterConfigs).
     pub replace_all: bool,
 }
 
-/// What to do with one config.
+/// An operation on one config.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ConfigOp {
-    /// Sets it.
+    /// Sets the value.
     Set(String),
-    /// Back to the default.
+    /// Restores the default.
     Delete,
     /// Adds items to a list.
     Append(String),
-    /// Takes items from a list.
+    /// Removes items from a list.
     Subtract(String),
 }
 
@@ -92,7 +92,8 @@ fn alter(
                 new.insert(key.clone(), value);
             }
             None => {
-                // A key that is set may always be removed, even one that this version no longer knows.
+                // A key that is set may always be removed, even one that this version no longer
+                // knows.
                 if !old.contains_key(key) {
                     controller.schema.check_key(resource, key)?;
                 }
@@ -104,7 +105,8 @@ fn alter(
     Ok(difference(resource, &old, &new))
 }
 
-/// Refuses, as Kafka does, a minimum of in-sync replicas for one broker: a topic's leaders would go by different ones.
+/// Rejects a per-broker `min.insync.replicas`, as Kafka does, because a topic's leaders would
+/// disagree.
 fn check_scope(resource: &ConfigResource, key: &str, value: &str) -> Result<(), ConfigError> {
     if key != MIN_INSYNC_REPLICAS || !matches!(resource, ConfigResource::Broker(Some(_))) {
         return Ok(());

@@ -1,4 +1,5 @@
-//! A leader says who is in sync (AlterPartition, KIP-497, KIP-841, KIP-903), or a replica that it holds nothing any more.
+//! ISR changes by a leader (AlterPartition, KIP-497, KIP-841, KIP-903) or by a replica that lost
+//! its log.
 
 use protocol::{ErrorCode, Uuid};
 use thiserror::Error;
@@ -11,65 +12,62 @@ use super::{Command, Controller, Decision, Draft, Entropy};
 use crate::image::{MetadataImage, PartitionImage};
 use crate::record::MetadataRecord;
 
-/// The ISRs that one broker proposes: as the leader, or without itself as any replica (unlike in Kafka, where only a leader speaks).
+/// ISR changes proposed by one broker. Unlike in Kafka, any replica may also remove itself.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AlterPartition {
     /// The broker.
     pub broker_id: i32,
-    /// Its registration.
+    /// The broker epoch.
     pub broker_epoch: i64,
-    /// Each is answered by itself.
+    /// The changes. Each has a separate result.
     pub partitions: Vec<IsrChange>,
 }
 
-/// A partition's ISR as its leader wants it, or as it is but for the replica that withdraws.
+/// An ISR proposed by the leader or by a withdrawing replica.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IsrChange {
     /// The topic.
     pub topic_id: Uuid,
     /// The partition.
     pub partition: i32,
-    /// The epoch that the leader leads under.
+    /// The leader epoch.
     pub leader_epoch: i32,
-    /// The state of the partition that the leader knows.
+    /// The partition epoch known to the leader.
     pub partition_epoch: i32,
-    /// Node ids with the registrations that the leader has seen; -1: it has seen none.
+    /// Node ids with the broker epochs seen by the leader, or -1 if unknown.
     pub isr: Vec<(i32, i64)>,
 }
 
-/// The broker may propose nothing.
+/// The request's broker epoch is stale.
 #[derive(Debug, Error, Clone, Copy, PartialEq, Eq)]
 #[error("broker {0} is not registered with epoch {1}")]
 pub struct StaleBrokerEpoch(pub i32, pub i64);
 
-/// Why an ISR is not taken.
+/// The reason for rejecting an ISR change.
 #[derive(Debug, Error, Clone, PartialEq, Eq)]
 pub enum IsrError {
-    /// No such topic.
     #[error("no topic has the id {0}")]
     UnknownTopic(Uuid),
-    /// No such partition.
     #[error("the topic has no partition {0}")]
     UnknownPartition(i32),
-    /// The leader is not that any more, or does not know a newer state.
+    /// The sender is no longer the leader, or its state is stale.
     #[error("{0}")]
     Fenced(&'static str),
-    /// It knows an older state of the partition.
     #[error("the partition's epoch is {0} already")]
     StalePartition(i32),
-    /// It knows a newer state than this controller.
+    /// The sender has a newer epoch than this controller.
     #[error("this controller does not know partition epoch {0} yet")]
     Ahead(i32),
-    /// Not a set of replicas with the leader in it.
+    /// The ISR is not a subset of the replicas that includes the leader.
     #[error("the ISR {0:?} is not possible")]
     Invalid(Vec<i32>),
-    /// A member is fenced, about to stop, or has registered anew.
+    /// A member is fenced, shutting down or has re-registered.
     #[error("replica {0} is not eligible for the ISR")]
     Ineligible(i32),
 }
 
 impl IsrError {
-    /// Kafka's code for it.
+    /// Returns the Kafka error code.
     pub fn code(&self) -> ErrorCode {
         match self {
             IsrError::UnknownTopic(_) => ErrorCode::UNKNOWN_TOPIC_ID,
@@ -84,7 +82,7 @@ impl IsrError {
 }
 
 impl Command for AlterPartition {
-    /// For each partition its state afterwards.
+    /// The resulting state of each partition.
     type Answer = Result<Vec<Result<PartitionImage, IsrError>>, StaleBrokerEpoch>;
 
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
@@ -106,7 +104,7 @@ impl Command for AlterPartition {
     }
 }
 
-/// The mistake of taking a deleted topic for whatever the leader leads instead.
+/// Injected bug: applies a deleted topic's change to another topic with the same leader.
 #[cfg(any(test, feature = "planted"))]
 fn by_name(controller: &Controller, leader: i32, change: &IsrChange) -> IsrChange {
     let image = &controller.image;
@@ -173,7 +171,8 @@ fn decide(
         return Err(IsrError::Invalid(isr));
     }
     for (id, epoch) in &change.isr {
-        // The leader itself may be about to stop; whoever joins must be there, in the life that the leader has seen.
+        // The leader may be shutting down, but a joining replica must be active with the broker
+        // epoch that the leader saw.
         let joins = !before.isr.contains(id);
         let known = image.broker(*id);
         #[cfg(any(test, feature = "planted"))]
@@ -192,12 +191,12 @@ fn decide(
     let stops = known.is_some_and(|broker| broker.in_controlled_shutdown);
     let others = change.isr.iter().any(|(id, _)| *id != leader && image.is_active(*id));
     let edit = if (reads_only || stops) && others {
-        // It has led only for want of somebody who can write, or who stays.
+        // It led only because no writable, active replica was available.
         edit.without(leader)
     } else if reads_only {
         edit
     } else {
-        // The leader is there: it has just spoken.
+        // The leader is alive, since it sent this request.
         edit.expecting(leader)
     };
     Ok(edit.build().map(MetadataRecord::PartitionChange))

@@ -5,7 +5,7 @@ use security::quota::{Entity, QuotaError};
 use super::{Command, Controller, Decision, Draft, Entropy};
 use crate::image::QuotasImage;
 
-/// The most entities with quotas: bounds the image and the answer to DescribeClientQuotas.
+/// Maximum entities with quotas. Bounds the image and DescribeClientQuotas responses.
 const MAX_ENTITIES: usize = 100_000;
 
 /// An entity, and Kafka's keys with their new values; `None` removes a quota.
@@ -19,7 +19,7 @@ pub struct AlterQuotas {
 }
 
 impl AlterQuotas {
-    /// Each entity is changed whole or not at all, and answered by itself.
+    /// Creates the command. Each entity is changed atomically and has a separate result.
     pub fn new(changes: Vec<QuotaChange>, validate_only: bool) -> Self {
         Self { changes, validate_only }
     }

@@ -1,4 +1,4 @@
-//! Elections by the clock: of preferred leaders, and of leaders for partitions that have none.
+//! Periodic elections for preferred leaders and leaderless partitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,17 +8,17 @@ use super::rules::TopicRules;
 use super::{Command, Controller, Decision, Draft, Entropy};
 use crate::image::MetadataImage;
 
-/// Moves to preferred leaders in one round of [`BalanceLeaders`]: bounds how many clients have to turn at once.
+/// Maximum preferred elections per [`BalanceLeaders`] round, to limit client disruption.
 pub const MAX_ELECTIONS_PER_ROUND: usize = 1_000;
 
-/// Elections in one round of leaders that are missing: bounds the frame.
+/// Maximum elections for leaderless partitions per round, to bound the frame size.
 const MAX_MISSING_PER_ROUND: usize = 10_000;
 
 /// A partition of a topic, and how its leader is elected.
 type Wanted = ((String, i32), Election);
 
-/// Gives leaderships back to preferred replicas that are in sync (`auto.leader.rebalance.enable`), and a leader to partitions that have
-/// none and take one that may lack records (`unclean.leader.election.enable`).
+/// Elects in-sync preferred replicas (`auto.leader.rebalance.enable`) and runs unclean elections
+/// for leaderless partitions that allow them (`unclean.leader.election.enable`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BalanceLeaders;
 
@@ -34,8 +34,8 @@ impl Command for BalanceLeaders {
     }
 }
 
-/// Only gives a leader to partitions that have none and take one that may lack records (`unclean.leader.election.enable`): where
-/// [`BalanceLeaders`] is not wanted.
+/// Runs only the unclean elections of [`BalanceLeaders`] (`unclean.leader.election.enable`), for
+/// use when leader balancing is disabled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ElectMissingLeaders;
 
@@ -70,8 +70,8 @@ fn elect_some(
     draft.decision(false, moved)
 }
 
-/// Partitions without a leader whose topics take any replica for want of a better one. An eligible one that is starting is waited for, from
-/// one round to the next.
+/// Returns leaderless partitions that allow unclean election. Waits one round for an eligible
+/// replica that is starting.
 fn leaderless(controller: &mut Controller) -> Vec<Wanted> {
     let ids = controller.image.brokers().map(|broker| broker.id);
     let starting: BTreeSet<i32> = ids.filter(|id| controller.is_starting(*id)).collect();
@@ -92,7 +92,7 @@ fn leaderless(controller: &mut Controller) -> Vec<Wanted> {
     partitions
 }
 
-/// Brokers that could lead partitions which they are preferred for, with those partitions.
+/// Returns, by broker, the partitions that could move to their preferred leader.
 fn imbalanced(image: &MetadataImage) -> BTreeMap<i32, Vec<(String, i32)>> {
     let mut elsewhere: BTreeMap<i32, Vec<(String, i32)>> = BTreeMap::new();
     for topic in image.topics().iter() {

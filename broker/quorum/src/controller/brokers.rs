@@ -1,4 +1,4 @@
-//! A broker comes: registration (BrokerRegistration, KIP-500, KIP-631, KIP-966).
+//! Broker registration (BrokerRegistration, KIP-500, KIP-631, KIP-966).
 
 use std::collections::BTreeMap;
 
@@ -10,35 +10,35 @@ use super::{Command, Controller, Decision, Draft, Entropy};
 use crate::image::BrokerImage;
 use crate::record::{BrokerRecord, MetadataRecord};
 
-/// A broker has (re)started and asks to be one of the cluster.
+/// Registers a broker after it starts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RegisterBroker {
     /// Node id, from 0.
     pub broker_id: i32,
-    /// This life of its process; a request that is sent twice has the same.
+    /// Identifies this run of the process. Retries use the same id.
     pub incarnation_id: Uuid,
-    /// Its data folder: another one than before means that nothing is left of what it held.
+    /// The data directory's id. A new id means that all previous data is lost.
     pub directory_id: Uuid,
-    /// The epoch that its data folder remembers; -1 for none. An older one than that of the last registration under which it
-    /// was let in means that the folder is an old copy, or that the broker was killed while it acknowledged records that
-    /// were not on its disk.
+    /// The epoch stored in the data directory, or -1. If it predates the last unfenced
+    /// registration, the directory is a stale copy or the broker was killed with acknowledged
+    /// records unflushed.
     pub previous_broker_epoch: i64,
-    /// Where clients reach it.
+    /// The advertised host.
     pub host: String,
-    /// Where clients reach it.
+    /// The advertised port.
     pub port: u16,
     /// Failure domain.
     pub rack: Option<String>,
-    /// The highest level of each feature that it supports. The first broker's are finalized when the cluster is new.
+    /// The highest level of each feature that it supports. The first broker's are finalized when
+    /// the cluster is new.
     pub features: Vec<(String, i16)>,
     /// The controller's clock in ms.
     pub now_ms: u64,
 }
 
-/// Why a broker cannot register.
+/// An error registering a broker.
 #[derive(Debug, Error, Clone, PartialEq, Eq)]
 pub enum RegisterError {
-    /// Node ids are not negative.
     #[error("node id {0} is negative")]
     NegativeId(i32),
     /// Another process with that id is alive.
@@ -47,14 +47,12 @@ pub enum RegisterError {
          each broker a unique id"
     )]
     Duplicate(i32),
-    /// It is of a version that does not know a feature that the cluster uses.
+    /// The broker does not support a finalized feature level.
     #[error(
         "node {broker_id} does not support {name} {level}, which this cluster uses; start a newer version, or lower the feature first"
     )]
     Unsupported {
-        /// The node.
         broker_id: i32,
-        /// The feature.
         name: String,
         /// The finalized level.
         level: i16,
@@ -62,7 +60,7 @@ pub enum RegisterError {
 }
 
 impl RegisterError {
-    /// Kafka's code for it.
+    /// Returns the Kafka error code.
     pub fn code(&self) -> ErrorCode {
         match self {
             RegisterError::NegativeId(_) => ErrorCode::INVALID_REQUEST,
@@ -76,7 +74,8 @@ impl Command for RegisterBroker {
     /// The broker's epoch.
     type Answer = Result<i64, RegisterError>;
 
-    /// The broker begins fenced; its heartbeats unfence it once it has read the metadata up to its registration.
+    /// The broker begins fenced; its heartbeats unfence it once it has read the metadata up to its
+    /// registration.
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
         if self.broker_id < 0 {
             return Decision::refusal(Err(RegisterError::NegativeId(self.broker_id)));
@@ -90,7 +89,8 @@ impl Command for RegisterBroker {
             if before.incarnation_id == self.incarnation_id && !self.incarnation_id.is_zero() {
                 return Decision::refusal(Ok(before.epoch));
             }
-            // The same folder cannot be open twice, so its former life is over, whatever its session says.
+            // A directory cannot be opened twice, so its previous incarnation is dead even if the
+            // session is alive.
             let alive = controller.sessions.is_alive(self.broker_id, self.now_ms);
             if !before.fenced && alive && before.directory_id != self.directory_id {
                 return Decision::refusal(Err(RegisterError::Duplicate(self.broker_id)));
@@ -117,7 +117,7 @@ impl Command for RegisterBroker {
             let level = |(name, level)| MetadataRecord::FeatureLevel { name, level };
             draft.add(self.features.iter().cloned().map(level).collect());
         }
-        // As in Kafka the epoch tells from where on the metadata log knows of this life.
+        // As in Kafka, the epoch marks the registration's position in the metadata log.
         let offset = i64::try_from(draft.image.offset()).unwrap_or(i64::MAX - 1);
         let epoch = image.next_broker_epoch().max(offset + 1);
         draft.add(vec![MetadataRecord::RegisterBroker(BrokerRecord {
@@ -131,7 +131,7 @@ impl Command for RegisterBroker {
             directory_id: self.directory_id,
             in_controlled_shutdown: false,
             whole_since,
-            // A new life of the process looks at its disk anew, and says so by its heartbeats.
+            // A new incarnation rechecks its disk and reports failures in heartbeats.
             log_dir_offline: false,
             features: self.features.into_iter().collect(),
         })]);
@@ -142,7 +142,7 @@ impl Command for RegisterBroker {
 }
 
 impl RegisterBroker {
-    /// A level that holds in the cluster and that this broker does not support: it would misread what others write.
+    /// Finds a finalized feature level that this broker does not support and would misread.
     fn lacks(&self, finalized: &BTreeMap<String, i16>) -> Option<RegisterError> {
         let supports = |name: &str, level: i16| {
             self.features.iter().any(|(known, max)| known == name && *max >= level)
@@ -152,15 +152,16 @@ impl RegisterBroker {
         Some(RegisterError::Unsupported { broker_id, name, level })
     }
 
-    /// Of one that was never registered, or not any more, nobody knows what its folder should remember. One that remembers something
-    /// has records: where earlier versions have unregistered the last that had any, it is the best there is.
+    /// Estimates data loss for an unregistered broker, whose expected epoch is unknown. A stored
+    /// epoch implies that it has records, which may be the best copy if an earlier version
+    /// unregistered the last replica.
     fn loss_of_a_stranger(&self) -> Loss {
         if self.previous_broker_epoch < 0 { Loss::Disk } else { Loss::Tail }
     }
 
     fn loss_since(&self, before: &BrokerImage) -> Loss {
         let remembered = before.whole_since..=before.epoch;
-        // Registrations of the first versions have no folder's id.
+        // Registrations from early versions have no directory id.
         if !before.directory_id.is_zero() && before.directory_id != self.directory_id {
             Loss::Disk
         } else if before.directory_id.is_zero() || remembered.contains(&self.previous_broker_epoch)

@@ -13,7 +13,7 @@ use super::{
 use crate::image::MetadataImage;
 use crate::record::MetadataRecord;
 
-/// Topics whose records are found by a hash over the number of partitions, and what another number would do.
+/// Topics that are partitioned by hash, and the consequence of changing their partition count.
 const HASHED: [(&str, &str); 2] = [
     (
         "__consumer_offsets",
@@ -28,13 +28,13 @@ const HASHED: [(&str, &str); 2] = [
 /// Adds partitions to topics.
 #[derive(Debug, Clone, PartialEq)]
 pub struct CreatePartitions {
-    /// Each is answered by itself.
+    /// The topics. Each has a separate result.
     pub topics: Vec<MorePartitions>,
-    /// Only check.
+    /// Whether to validate without applying.
     pub validate_only: bool,
 }
 
-/// How many partitions a topic shall have.
+/// A topic's requested partition count.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MorePartitions {
     /// The topic.
@@ -45,64 +45,45 @@ pub struct MorePartitions {
     pub assignments: Option<Vec<Vec<i32>>>,
 }
 
-/// Why a topic got no partitions.
+/// An error adding partitions.
 #[derive(Debug, Error, Clone, PartialEq, Eq)]
 pub enum PartitionsError {
-    /// No such topic.
     #[error("This server does not host this topic-partition.")]
     UnknownTopic,
-    /// The request names the topic twice.
     #[error("Duplicate topic name.")]
     Duplicate,
-    /// It has that many already.
+    /// The topic already has that many partitions.
     #[error("Topic already has {0} partition(s).")]
     Same(usize),
-    /// Partitions cannot be taken away.
+    /// The partition count cannot be reduced.
     #[error(
         "The topic {topic} currently has {have} partition(s); {wanted} would not be an increase."
     )]
-    Fewer {
-        /// The topic.
-        topic: String,
-        /// What it has.
-        have: usize,
-        /// What was asked for.
-        wanted: i32,
-    },
-    /// What the topic holds is found by the number of its partitions.
+    Fewer { topic: String, have: usize, wanted: i32 },
+    /// The topic's records are located by hash, so its partition count is fixed.
     #[error("The number of partitions of {topic} cannot be changed: {why}.")]
     Hashed {
-        /// The topic.
         topic: &'static str,
-        /// What another number would do.
+        /// The consequence of changing the count.
         why: &'static str,
     },
-    /// More than one request, or the cluster, may have.
+    /// The request or cluster partition limit is exceeded.
     #[error(
         "{wanted} partitions exceed the limit per request ({MAX_PARTITIONS_PER_REQUEST}) or in \
          total ({MAX_PARTITIONS})."
     )]
-    TooMany {
-        /// Partitions wanted.
-        wanted: usize,
-    },
-    /// Not one assignment for each new partition.
+    TooMany { wanted: usize },
+    /// The numbers of assignments and new partitions differ.
     #[error(
         "Attempted to add {new} additional partition(s), but {given} assignment(s) were specified."
     )]
-    AssignmentCount {
-        /// New partitions.
-        new: usize,
-        /// Assignments.
-        given: usize,
-    },
-    /// The replicas cannot be placed.
+    AssignmentCount { new: usize, given: usize },
     #[error(transparent)]
     Placement(#[from] PlacementError),
 }
 
 impl PartitionsError {
-    /// Kafka's code for it.
+    /// Returns the Kafka error code.
     pub fn code(&self) -> ErrorCode {
         match self {
             PartitionsError::UnknownTopic => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,

@@ -13,12 +13,12 @@ use super::{
 use crate::image::{ConfigMap, MetadataImage};
 use crate::record::{ConfigResource, MetadataRecord, PartitionRecord};
 
-/// Creates topics (CreateTopics, and topics created by use).
+/// Creates topics (CreateTopics and auto-creation).
 #[derive(Debug, Clone, PartialEq)]
 pub struct CreateTopics {
-    /// The topics; each is answered by itself.
+    /// The topics. Each has a separate result.
     pub topics: Vec<NewTopic>,
-    /// Only check.
+    /// Whether to validate without applying.
     pub validate_only: bool,
 }
 
@@ -40,56 +40,47 @@ pub struct NewTopic {
 /// A topic that was created, or would have been.
 #[derive(Debug, Clone, PartialEq)]
 pub struct CreatedTopic {
-    /// Its id (zero when only checked).
+    /// The topic id, or zero if only validated.
     pub topic_id: Uuid,
-    /// How many partitions it has.
+    /// The partition count.
     pub num_partitions: i32,
-    /// How many replicas each has.
+    /// The replication factor.
     pub replication_factor: i16,
-    /// What was set on it.
+    /// The topic's config overrides.
     pub configs: ConfigMap,
 }
 
-/// Why a topic was not created.
+/// An error creating a topic.
 #[derive(Debug, Error, Clone, PartialEq, Eq)]
 pub enum CreateTopicError {
-    /// The name cannot be.
     #[error(transparent)]
     Name(#[from] NameError),
-    /// A topic of that name exists.
     #[error("Topic '{0}' already exists.")]
     Exists(String),
-    /// The request names the topic twice.
     #[error("Duplicate topic name.")]
     Duplicate,
-    /// 0 or below -1.
+    /// The partition count is 0 or below -1.
     #[error("Number of partitions was set to an invalid non-positive value.")]
     NotPositive,
-    /// More than one request, or the cluster, may have.
+    /// The request or cluster partition limit is exceeded.
     #[error(
         "{wanted} partitions exceed the limit per request ({MAX_PARTITIONS_PER_REQUEST}) or in \
          total ({MAX_PARTITIONS})."
     )]
-    TooMany {
-        /// Partitions wanted.
-        wanted: usize,
-    },
-    /// Assignments and numbers, or assignments with gaps.
+    TooMany { wanted: usize },
+    /// The request is invalid, for example because it has both assignments and counts.
     #[error("{0}")]
     Request(&'static str),
-    /// The assignments have gaps.
     #[error("partitions should be a consecutive 0-based integer sequence")]
     Gaps,
-    /// The replicas cannot be placed.
     #[error(transparent)]
     Placement(#[from] PlacementError),
-    /// A config is wrong.
     #[error(transparent)]
     Config(#[from] ConfigError),
 }
 
 impl CreateTopicError {
-    /// Kafka's code for it.
+    /// Returns the Kafka error code.
     pub fn code(&self) -> ErrorCode {
         match self {
             CreateTopicError::Name(_) => ErrorCode::INVALID_TOPIC_EXCEPTION,
@@ -188,8 +179,8 @@ fn create(
     Ok((records, created))
 }
 
-/// The records of new partitions. All replicas that are there are in sync (they are equally empty), and the first of them
-/// leads; those that are not there join when they come.
+/// Builds the records of new partitions. The active replicas, all equally empty, form the ISR and
+/// the first leads. Offline replicas join later.
 pub(super) fn new_partitions(
     image: &MetadataImage,
     topic_id: Uuid,
@@ -210,7 +201,7 @@ pub(super) fn new_partitions(
     })
 }
 
-/// Refuses more partitions than a request may create or the cluster may have.
+/// Returns whether the request or cluster partition limit would be exceeded.
 pub(super) fn too_many(image: &MetadataImage, in_request: usize, wanted: usize) -> bool {
     in_request + wanted > MAX_PARTITIONS_PER_REQUEST
         || image.topics().partition_count() + wanted > MAX_PARTITIONS

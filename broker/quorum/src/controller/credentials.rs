@@ -8,13 +8,13 @@ use super::{Command, Controller, Decision, Entropy};
 use crate::image::CredentialsImage;
 use crate::record::MetadataRecord;
 
-/// The most users that one request may change, and that a cluster may have: they bound a frame of the log, and the image.
+/// Maximum users per request and per cluster, to bound the log frame and the image.
 const MAX_USERS_PER_REQUEST: usize = 10_000;
 const MAX_USERS: usize = 500_000;
-/// The longest name and the longest salt.
+/// Maximum length of a name or salt.
 const MAX_BYTES: usize = 512;
 
-/// Sets and removes SCRAM credentials (AlterUserScramCredentials). The answer has one result for each user.
+/// Sets and removes SCRAM credentials (AlterUserScramCredentials), with one result per user.
 #[derive(Debug, Clone)]
 pub struct AlterCredentials(pub Vec<CredentialChange>);
 
@@ -26,7 +26,7 @@ pub struct CredentialChange {
     change: Result<(Hash, Option<Credential>), CredentialError>,
 }
 
-/// Why a user's credentials stay as they are. Kafka's tools show the messages, so they are Kafka's where it has one.
+/// An error altering credentials. Messages match Kafka's where possible, since its tools show them.
 #[derive(Debug, Error, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum CredentialError {
@@ -36,7 +36,6 @@ pub enum CredentialError {
     /// The mechanism's number is neither 1 nor 2.
     #[error("Unknown SCRAM mechanism")]
     UnknownMechanism,
-    /// There is nothing to remove.
     #[error("Attempt to delete a user credential that does not exist")]
     NotFound,
     /// The name or the credential is outside a limit.
@@ -45,7 +44,7 @@ pub enum CredentialError {
 }
 
 impl CredentialError {
-    /// Kafka's code for it.
+    /// Returns the Kafka error code.
     pub fn code(self) -> ErrorCode {
         match self {
             Self::Twice => ErrorCode::DUPLICATE_RESOURCE,
@@ -62,7 +61,8 @@ impl CredentialChange {
         Self { user: user.to_owned(), change: hash_of(user, mechanism).map(|hash| (hash, None)) }
     }
 
-    /// Sets a credential. The salted password, with which one could log in, is hashed here and not kept.
+    /// Sets a credential. The salted password suffices to authenticate, so it is hashed and
+    /// discarded.
     pub fn upsertion(
         user: &str,
         mechanism: i8,
@@ -124,7 +124,7 @@ impl Command for AlterCredentials {
     }
 }
 
-/// Adds the users that a cluster begins with, once in its life. A credential that exists stays.
+/// Adds the bootstrap users, once per cluster. Existing credentials are kept.
 #[derive(Debug, Clone)]
 pub struct AddInitialUsers(pub Vec<(String, Hash, Credential)>);
 

@@ -9,7 +9,7 @@ use crate::record::MetadataRecord;
 /// Deletes topics with their records and configs.
 #[derive(Debug, Clone, PartialEq)]
 pub struct DeleteTopics {
-    /// Each is answered by itself.
+    /// The topics. Each has a separate result.
     pub topics: Vec<TopicRef>,
 }
 
@@ -22,16 +22,13 @@ pub enum TopicRef {
     Id(Uuid),
 }
 
-/// Why a topic was not deleted.
+/// An error deleting a topic.
 #[derive(Debug, Error, Clone, Copy, PartialEq, Eq)]
 pub enum DeleteTopicError {
-    /// No topic of that name.
     #[error("This server does not host this topic-partition.")]
     UnknownName,
-    /// No topic of that id.
     #[error("This server does not host this topic ID.")]
     UnknownId,
-    /// The request names the topic twice.
     #[error("Duplicate topic name or id.")]
     Duplicate,
     /// `delete.topic.enable=false`.
@@ -40,7 +37,7 @@ pub enum DeleteTopicError {
 }
 
 impl DeleteTopicError {
-    /// Kafka's code for it.
+    /// Returns the Kafka error code.
     pub fn code(self) -> ErrorCode {
         match self {
             DeleteTopicError::UnknownName => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
@@ -52,7 +49,7 @@ impl DeleteTopicError {
 }
 
 impl Command for DeleteTopics {
-    /// Name and id of what was deleted.
+    /// The name and id of each deleted topic.
     type Answer = Vec<Result<(String, Uuid), DeleteTopicError>>;
 
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {

@@ -1,20 +1,20 @@
 use super::fencing;
 use super::{Command, Controller, Decision, Draft, Entropy};
 
-/// Moves the leaderships of brokers to other replicas in sync; they stay in the ISR. Preferred leaders come back to them by
-/// [`super::BalanceLeaders`] later.
+/// Moves leadership off brokers, which stay in the ISR. [`super::BalanceLeaders`] later restores
+/// preferred leaders.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DrainLeaders {
     /// Node ids.
     pub brokers: Vec<i32>,
 }
 
-/// What was moved.
+/// The result of draining leaders.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Drained {
-    /// Leaderships that others have now.
+    /// Number of leaderships moved.
     pub moved: usize,
-    /// Leaderships that nobody else can take now.
+    /// Number of leaderships that no other replica can take yet.
     pub left: usize,
 }
 

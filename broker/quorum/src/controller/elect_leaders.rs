@@ -1,4 +1,4 @@
-//! Elections that somebody asks for (ElectLeaders, KIP-460).
+//! Manually triggered elections (ElectLeaders, KIP-460).
 
 use protocol::ErrorCode;
 use thiserror::Error;
@@ -13,31 +13,30 @@ use crate::record::MetadataRecord;
 /// Elects leaders.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ElectLeaders {
-    /// Any live replica if there is no other way (records are lost), instead of the preferred one.
+    /// Whether to run an unclean election, which may lose records, instead of a preferred one.
     pub unclean: bool,
     /// Topic and partition; `None`: every partition that needs it.
     pub partitions: Option<Vec<(String, i32)>>,
 }
 
-/// Why there was no election.
+/// An error electing a leader.
 #[derive(Debug, Error, Clone, Copy, PartialEq, Eq)]
 pub enum ElectError {
-    /// No such topic or partition.
     #[error("No such topic or partition.")]
     Unknown,
-    /// The preferred replica leads already; or there is a leader, so none has to be elected uncleanly.
+    /// The preferred replica already leads or, for an unclean election, a leader exists.
     #[error("Leader election is not needed.")]
     NotNeeded,
-    /// The preferred replica is not in sync or not there.
+    /// The preferred replica is out of sync or offline.
     #[error("The preferred leader was not available.")]
     PreferredNotAvailable,
-    /// No replica is there.
+    /// All replicas are offline.
     #[error("No replica of the partition is available.")]
     NobodyAvailable,
 }
 
 impl ElectError {
-    /// Kafka's code for it.
+    /// Returns the Kafka error code.
     pub fn code(&self) -> ErrorCode {
         match self {
             ElectError::Unknown => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
@@ -48,7 +47,7 @@ impl ElectError {
     }
 }
 
-/// What came of each election.
+/// The result of each election.
 pub type Elections = Vec<(String, i32, Result<(), ElectError>)>;
 
 impl Command for ElectLeaders {
@@ -63,7 +62,7 @@ impl Command for ElectLeaders {
             let election = if self.unclean { Election::Any } else { Election::Preferred };
             let result = elect(controller, &draft.image, &topic, partition, election);
             let result = result.map(|record| draft.add(vec![record]));
-            // Asked for everything, only what was tried is told.
+            // When all partitions are requested, report only attempted elections.
             if !(everywhere && result == Err(ElectError::NotNeeded)) {
                 answer.push((topic, partition, result));
             }
@@ -78,7 +77,7 @@ fn all(image: &MetadataImage) -> Vec<(String, i32)> {
     partitions.collect()
 }
 
-/// One election: the preferred leader's, or an unclean one.
+/// Runs one preferred or unclean election.
 pub(super) fn elect(
     controller: &Controller,
     image: &MetadataImage,

@@ -1,50 +1,47 @@
-//! Who leads a partition, and who is in sync and eligible to lead from then on (KIP-966).
+//! Leader election and the resulting ISR and eligible leader replicas (KIP-966).
 
 use super::partition_edit::State;
 use crate::image::MetadataImage;
 
-/// How far an election may go.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Election {
-    /// Keeps a leader that still may lead; else elects from the ISR, then from the eligible replicas.
+    /// Keeps a valid leader. Otherwise elects from the ISR, then from the ELR.
     Online,
     /// The first replica, when it may lead; else as [`Election::Online`].
     Preferred,
-    /// As [`Election::Online`]; when nobody there may lead, any live replica with a log: what it lacks is lost. One without a log leads
-    /// only where no replica has one, present or not.
+    /// Like [`Election::Online`], but falls back to any live replica with a log, which may lose
+    /// records. An empty replica leads only if no replica, online or offline, has a log.
     Unclean,
-    /// An administrator asks: as [`Election::Unclean`], and at last also a live replica without a log.
+    /// Manual election: like [`Election::Unclean`], but an empty live replica is the last resort.
     Any,
 }
 
-/// What an election gives.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Elected {
-    /// -1: nobody can lead.
+    /// -1 if no replica can lead.
     pub(super) leader: i32,
     pub(super) isr: Vec<i32>,
     pub(super) elr: Vec<i32>,
 }
 
-/// What an election goes by.
 pub(super) struct Candidates<'a> {
-    /// Says who is there.
+    /// The source of broker liveness.
     pub(super) image: &'a MetadataImage,
-    /// The partition as it shall be; its leader is the one so far.
+    /// The target state, still with the current leader.
     pub(super) partition: &'a State,
-    /// Fewest replicas in sync under which records are committed.
+    /// The minimum ISR size for committing records.
     pub(super) minimum: usize,
     pub(super) election: Election,
-    /// Leads, if it is in sync and there.
+    /// The requested leader, elected if it is in sync and active.
     pub(super) chosen: Option<i32>,
-    /// Not to lead, although the image says that it is there.
+    /// A broker that must not lead even though it is active.
     pub(super) excluded: Option<i32>,
-    /// May lead, although the image says that it is not there yet.
+    /// A broker that may lead even though it is not yet active.
     pub(super) included: Option<i32>,
 }
 
 impl Candidates<'_> {
-    /// The first of these that there is leads.
+    /// Elects the first available candidate in priority order.
     pub(super) fn elect(&self) -> Elected {
         let State { isr, elr, .. } = self.partition;
         let among_these = |leader| Elected { leader, isr: isr.clone(), elr: elr.clone() };
@@ -74,7 +71,7 @@ impl Candidates<'_> {
         self.chosen.filter(|id| self.leads_in_sync(id))
     }
 
-    /// The first replica that a reassignment does not take away.
+    /// Returns the first replica that is not being removed.
     fn preferred(&self) -> Option<i32> {
         let State { replicas, removing, .. } = self.partition;
         let wanted = self.election == Election::Preferred;
@@ -95,8 +92,9 @@ impl Candidates<'_> {
         replicas.iter().copied().find(|id| elr.contains(id) && self.may_lead(*id))
     }
 
-    /// What is left of the ISR cannot lead now, and has all that was committed, as the other eligible ones do. Where one in sync is
-    /// enough, because the minimum was lowered meanwhile, the new leader commits without them.
+    /// Elects from outside the ISR. The remaining ISR members cannot lead but, like the ELR, have
+    /// all committed records. If the minimum has been lowered to one, the new leader commits
+    /// without them.
     fn instead_of_isr(&self, leader: i32) -> Elected {
         let State { isr, elr, .. } = self.partition;
         let others = elr.iter().chain(isr).copied().filter(|id| *id != leader);
@@ -104,7 +102,7 @@ impl Candidates<'_> {
         Elected { leader, isr: vec![leader], elr }
     }
 
-    /// Nobody can write; but to read what is there is better than nothing, and than to lose any of it.
+    /// Finds a read-only leader, which is better than no leader or losing records.
     fn reader(&self) -> Option<i32> {
         let State { leader, replicas, isr, .. } = self.partition;
         let reads = |id: &i32| {
@@ -115,14 +113,15 @@ impl Candidates<'_> {
         Some(*leader).filter(reads).or_else(first)
     }
 
-    /// The leader so far has registered again and opens its logs: it has everything. If it is dead, its session ends and it is excluded.
+    /// Keeps a re-registered leader that is loading its logs, since it has all records. If it dies,
+    /// its session expires and it is excluded.
     fn starting(&self) -> Option<i32> {
         let State { leader, isr, .. } = self.partition;
         let starts = |id: &i32| self.image.broker(*id).is_some_and(|broker| broker.fenced);
         Some(*leader).filter(|id| isr.contains(id) && self.excluded != Some(*id) && starts(id))
     }
 
-    /// Where nobody is in sync or eligible any more: the last that was, if it was the only one.
+    /// Returns the sole last known eligible replica if the ISR and ELR are empty.
     fn last_known(&self) -> Option<i32> {
         let State { isr, elr, last_known_elr, .. } = self.partition;
         match last_known_elr.as_slice() {
@@ -131,7 +130,8 @@ impl Candidates<'_> {
         }
     }
 
-    /// An unclean election: what this one lacks is lost. To one without a log the others would lose all that they have.
+    /// Picks an unclean leader. Electing an empty replica would make the others truncate
+    /// everything.
     fn anybody(&self) -> Option<i32> {
         let State { replicas, emptied, .. } = self.partition;
         let present = || replicas.iter().copied().filter(|id| self.may_lead(*id));
@@ -146,7 +146,7 @@ impl Candidates<'_> {
         }
     }
 
-    /// [`super::Planted::AnybodyLeads`].
+    /// Elects any live replica, for the injected bug [`super::Planted::AnybodyLeads`].
     #[cfg(any(test, feature = "planted"))]
     pub(super) fn elect_anybody(&self) -> Elected {
         let present = self.partition.replicas.iter().copied().find(|id| self.may_lead(*id));

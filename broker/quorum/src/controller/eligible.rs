@@ -1,5 +1,6 @@
-//! Eligible leader replicas (KIP-966) rest on the minimum of in-sync replicas: they are those that left when no more was committed.
-//! When the minimum changes, who is eligible changes in the same frame, before a leader can commit by the new one.
+//! Eligible leader replicas (KIP-966) are those that left the ISR while it was too small to commit.
+//! When the minimum ISR changes, the ELR is updated in the same frame, before a leader can commit
+//! under the new minimum.
 
 use super::election::Election;
 use super::partition_edit::PartitionEdit;
@@ -8,10 +9,10 @@ use super::{Controller, Draft};
 use crate::image::{MetadataImage, PartitionImage, TopicImage};
 use crate::record::MetadataRecord;
 
-/// Partitions that are changed in one frame when a leadership of the quorum begins.
+/// Maximum partitions changed per frame at the start of a controller term.
 const MAX_AT_ONCE: usize = 10_000;
 
-/// The configs have changed since `before`.
+/// Updates the ELR for config changes since `before`.
 pub(super) fn after_configs(controller: &Controller, before: &MetadataImage, draft: &mut Draft) {
     let minimum = |image: &MetadataImage, topic: &TopicImage| {
         TopicRules::of(controller, image, topic).min_insync_replicas
@@ -29,8 +30,8 @@ pub(super) fn after_configs(controller: &Controller, before: &MetadataImage, dra
     draft.add(records);
 }
 
-/// The mistake of taking for eligible whoever is not in sync while there are fewer than the new minimum: they may have left when the
-/// old one let the leader commit without them.
+/// Injected bug: marks out-of-sync replicas eligible when the ISR is below the new minimum,
+/// although they may have missed commits under the old one.
 #[cfg(any(test, feature = "planted"))]
 fn who_left_before(
     controller: &Controller,
@@ -55,8 +56,8 @@ fn who_left_before(
     records
 }
 
-/// A leadership of the quorum begins. The one before may have gone by another minimum: it comes from the node's own file where the
-/// metadata has none. Changes some partitions at a time, so that they fit into one frame; returns whether none is left.
+/// Reviews the ELR at the start of a term, because the previous controller's static config may have
+/// had another minimum. Handles one frame's worth of partitions and returns whether it is done.
 pub(super) fn at_begin_of_term(controller: &Controller, draft: &mut Draft) -> bool {
     let mut records = reviewed(controller, &draft.image, |_| true);
     let is_done = records.is_empty();
@@ -65,7 +66,7 @@ pub(super) fn at_begin_of_term(controller: &Controller, draft: &mut Draft) -> bo
     is_done
 }
 
-/// Who is eligible by the present minimum, where that is not who was. Nobody becomes eligible by this.
+/// Recomputes the ELR under the current minimum. Never adds replicas.
 fn reviewed(
     controller: &Controller,
     image: &MetadataImage,
@@ -80,7 +81,7 @@ fn reviewed(
         let rules = TopicRules::of(controller, image, topic);
         for (index, partition) in topic.iter().filter(|(_, partition)| has_eligible(partition)) {
             let edit = PartitionEdit::new(image, rules, topic.id, index, partition);
-            // Who is eligible changes; that is no reason to elect a leader that may lack records.
+            // An ELR change must not trigger an unclean election.
             let edit = edit.election(Election::Online);
             records.extend(edit.build().map(MetadataRecord::PartitionChange));
         }

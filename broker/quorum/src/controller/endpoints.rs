@@ -1,10 +1,10 @@
-//! A broker registers together with its listeners.
+//! Broker registration with listener endpoints.
 
 use super::{Command, Controller, Decision, Entropy, RegisterBroker, RegisterError};
 use crate::image::Endpoint;
 
-/// [`RegisterBroker`], and the broker's endpoints in the same decision. Sent again by the same process, it only adds the endpoints if they
-/// are missing.
+/// [`RegisterBroker`] and the broker's endpoints as one atomic change. A retry by the same process
+/// only adds missing endpoints.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RegisterWithEndpoints {
     broker: RegisterBroker,
@@ -12,7 +12,7 @@ pub struct RegisterWithEndpoints {
 }
 
 impl RegisterWithEndpoints {
-    /// `endpoints` are all of the broker's, the one in `broker` among them.
+    /// Creates the command. `endpoints` is the full list, including the one in `broker`.
     pub fn new(broker: RegisterBroker, endpoints: Vec<Endpoint>) -> Self {
         Self { broker, endpoints }
     }

@@ -1,10 +1,10 @@
-//! Brokers that are dead, or have not been heard of, lead nothing any more.
+//! Fencing of dead and unresponsive brokers.
 
 use super::{Command, Controller, Decision, Draft, Entropy, eligible, fencing};
 
-/// Fences the brokers whose session is over, and has those lead nothing that registered and were not heard of since. The active
-/// controller's node asks for it now and then. At the begin of a leadership it also takes eligibility from replicas that have it by
-/// another minimum of in-sync replicas than this node's.
+/// Fences brokers with expired sessions and moves leadership off those that registered but never
+/// sent a heartbeat. The active controller runs this periodically. At the start of a term it also
+/// revises the ELR under this node's minimum ISR.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FenceSilentBrokers {
     /// The controller's clock in ms.
@@ -28,7 +28,7 @@ impl Command for FenceSilentBrokers {
         let registrations = expired.iter().filter_map(|id| image.broker(*id));
         fence(controller, &mut draft, registrations.map(|broker| (broker.id, broker.epoch)));
         let never_up = controller.sessions.never_up(&image, self.now_ms);
-        // Those that led something are looked at again: this decision may come to nothing.
+        // Recheck brokers that led partitions next time, since this change may not commit.
         if !never_up.is_empty() && !fencing::never_up(controller, &mut draft, &never_up) {
             controller.sessions.lead_nothing(never_up);
         }
@@ -36,7 +36,7 @@ impl Command for FenceSilentBrokers {
     }
 }
 
-/// Fences all of them before any of their partitions is looked at, so that none is elected in place of another.
+/// Fences all brokers before any election, so that none is elected to replace another.
 fn fence(
     controller: &Controller,
     draft: &mut Draft,
@@ -53,12 +53,12 @@ fn fence(
 /// Fences brokers that are known to be dead.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FenceDeadBrokers {
-    /// Node ids, each with the registration that is dead.
+    /// Node ids and the epochs of their dead registrations.
     pub registrations: Vec<(i32, i64)>,
 }
 
 impl Command for FenceDeadBrokers {
-    /// Those that were unfenced, and of that registration, until now.
+    /// The brokers that were unfenced and had a matching epoch.
     type Answer = Vec<i32>;
 
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
@@ -78,12 +78,12 @@ impl Command for FenceDeadBrokers {
 pub struct FenceBroker {
     /// Node id.
     pub broker_id: i32,
-    /// The registration that is dead.
+    /// The epoch of the dead registration.
     pub broker_epoch: i64,
 }
 
 impl Command for FenceBroker {
-    /// Whether it was unfenced, and of that registration, until now.
+    /// Whether the broker was unfenced and had a matching epoch.
     type Answer = bool;
 
     fn decide(

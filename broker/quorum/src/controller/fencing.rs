@@ -1,4 +1,4 @@
-//! What happens to the partitions of a broker that comes, goes, or is about to go.
+//! Partition changes caused by broker state changes.
 
 use super::election::Election;
 use super::partition_edit::PartitionEdit;
@@ -7,18 +7,19 @@ use super::{Controller, Draft};
 use crate::image::PartitionImage;
 use crate::record::MetadataRecord;
 
-/// What a broker has lost when it registers again.
+/// The data that a re-registering broker may have lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Loss {
-    /// Nothing: it stopped cleanly, or keeps on disk whatever it acknowledges.
+    /// Nothing: it shut down cleanly or flushes before acknowledging.
     Nothing,
-    /// Perhaps the end of its logs.
+    /// Possibly the tail of its logs.
     Tail,
-    /// Everything: another disk.
+    /// Everything: the disk was replaced.
     Disk,
 }
 
-/// A broker is not there any more: it leads nothing and is in no ISR; where it was the last, it stays eligible.
+/// Removes a fenced broker from leaderships and ISRs. It stays eligible where it was the last
+/// member.
 pub(super) fn fenced(controller: &Controller, draft: &mut Draft, broker: i32) {
     edit_all(controller, draft, |edit, partition| {
         let touched = partition.leader == broker || partition.isr.contains(&broker);
@@ -26,7 +27,8 @@ pub(super) fn fenced(controller: &Controller, draft: &mut Draft, broker: i32) {
     });
 }
 
-/// A broker is gone for good. Whoever registers under its id later may have an empty disk, so nothing that it held counts.
+/// Handles an unregistered broker. Its data counts as lost, because the id may be reused with an
+/// empty disk.
 pub(super) fn unregistered(controller: &Controller, draft: &mut Draft, broker: i32) {
     #[cfg(any(test, feature = "planted"))]
     if controller.has(super::Planted::UnregisteredStaysEligible) {
@@ -39,8 +41,7 @@ pub(super) fn unregistered(controller: &Controller, draft: &mut Draft, broker: i
     });
 }
 
-/// A broker is about to stop. Whatever others can lead, they lead from now on; where it is alone it stays, because
-/// nothing is gained by leaving nobody.
+/// Moves leadership off a broker that is shutting down, except where no other replica can lead.
 pub(super) fn shutting_down(controller: &Controller, draft: &mut Draft, broker: i32) {
     let image = draft.image.clone();
     edit_all(controller, draft, |edit, partition| {
@@ -50,8 +51,8 @@ pub(super) fn shutting_down(controller: &Controller, draft: &mut Draft, broker: 
     });
 }
 
-/// A broker cannot write any more: whatever others can lead, they lead from now on, and nobody waits for it. Where it is the
-/// last one that has everything it stays leader, because what it has can still be read.
+/// Removes a broker that cannot write from leaderships and ISRs. Where it has the only complete
+/// copy, it stays leader to serve reads.
 pub(super) fn log_dir_offline(controller: &Controller, draft: &mut Draft, broker: i32) {
     let image = draft.image.clone();
     edit_all(controller, draft, |edit, partition| {
@@ -62,7 +63,7 @@ pub(super) fn log_dir_offline(controller: &Controller, draft: &mut Draft, broker
     });
 }
 
-/// A broker shall lead nothing, but stays in sync. `avoid`: who shall not lead instead.
+/// Moves leadership off a broker, which stays in the ISR. Brokers in `avoid` are not elected.
 pub(super) fn drained(controller: &Controller, draft: &mut Draft, broker: i32, avoid: &[i32]) {
     let image = draft.image.clone();
     edit_all(controller, draft, |edit, partition| {
@@ -76,7 +77,7 @@ pub(super) fn drained(controller: &Controller, draft: &mut Draft, broker: i32, a
     });
 }
 
-/// A broker can lead: partitions without a leader look again, and so do those whose leader has registered and is not up yet.
+/// Reruns elections for partitions that are leaderless or whose leader is still starting.
 pub(super) fn unfenced(controller: &Controller, draft: &mut Draft, broker: i32) {
     let image = draft.image.clone();
     let is_up = |id: i32| image.broker(id).is_some_and(|broker| !broker.fenced);
@@ -87,8 +88,9 @@ pub(super) fn unfenced(controller: &Controller, draft: &mut Draft, broker: i32) 
     });
 }
 
-/// These brokers have registered, and were not heard of for a session since: they lead nothing any more that has other replicas. Nobody
-/// who may lack records leads instead, because a broker that opens its logs says nothing either. Returns whether anything has changed.
+/// Moves leadership of replicated partitions off brokers that registered but stayed silent for a
+/// session. Elections are never unclean, because a broker is also silent while loading logs.
+/// Returns whether anything changed.
 pub(super) fn never_up(controller: &Controller, draft: &mut Draft, brokers: &[i32]) -> bool {
     let before = draft.records.len();
     edit_all(controller, draft, |edit, partition| {
@@ -99,9 +101,9 @@ pub(super) fn never_up(controller: &Controller, draft: &mut Draft, brokers: &[i3
     draft.records.len() > before
 }
 
-/// A broker registers anew and is fenced until it is up to date. What others can lead, they lead. Where nobody else is in sync, or
-/// eligible and up, and it lost nothing, it stays leader under a new epoch, by which followers and consumers find out what its
-/// log may lack of what was never committed (KIP-101, KIP-320).
+/// Moves leadership off a re-registered broker, which is fenced until it catches up. If it lost
+/// nothing and no other replica is in sync, or eligible and active, it stays leader. A new leader
+/// epoch then lets followers and consumers detect lost uncommitted records (KIP-101, KIP-320).
 pub(super) fn registered(controller: &Controller, draft: &mut Draft, broker: i32, loss: Loss) {
     let image = draft.image.clone();
     let is_alone = |partition: &PartitionImage| {
@@ -115,7 +117,7 @@ pub(super) fn registered(controller: &Controller, draft: &mut Draft, broker: i32
             || (loss != Loss::Nothing && counts(&partition.elr))
             || (loss == Loss::Disk && counts(&partition.last_known_elr));
         if !touched {
-            // It was out of sync; an unclean election should know that it has not even the records from before.
+            // Mark even an out-of-sync replica as empty, for unclean elections.
             let emptied = loss == Loss::Disk && counts(&partition.replicas);
             return emptied.then(|| edit.election(Election::Online).lost_disk(broker));
         }
@@ -132,8 +134,8 @@ pub(super) fn registered(controller: &Controller, draft: &mut Draft, broker: i32
     });
 }
 
-/// Offers an edit of each partition to `change`, and makes those that it gives back. Each is decided on the image as it
-/// was before, which is right because partitions do not depend on each other.
+/// Calls `change` for each partition and applies the returned edits. Partitions are independent, so
+/// all edits use the original image.
 pub(super) fn edit_all<F>(controller: &Controller, draft: &mut Draft, change: F)
 where
     F: for<'a> Fn(PartitionEdit<'a>, &'a PartitionImage) -> Option<PartitionEdit<'a>>,

@@ -1,4 +1,5 @@
-//! A broker is there, or wants to go (BrokerHeartbeat, KIP-631), or cannot write (KIP-858).
+//! Broker liveness, controlled shutdown (BrokerHeartbeat, KIP-631) and offline log directories
+//! (KIP-858).
 
 use protocol::{ErrorCode, Uuid};
 use thiserror::Error;
@@ -8,57 +9,57 @@ use crate::features;
 use crate::image::BrokerImage;
 use crate::record::{BrokerChange, MetadataRecord};
 
-/// A broker says that it is alive.
+/// A broker heartbeat.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BrokerHeartbeat {
     /// Node id.
     pub broker_id: i32,
-    /// Its registration.
+    /// The broker epoch.
     pub broker_epoch: i64,
     /// How many metadata records it has applied.
     pub metadata_offset: u64,
-    /// It must not lead: its start is not over, or its disk failed.
+    /// Whether to fence the broker, because it is still starting or its disk failed.
     pub want_fence: bool,
-    /// It wants to stop: its leaderships shall go first.
+    /// Whether the broker requests a controlled shutdown.
     pub want_shut_down: bool,
-    /// Log directories that take no writes (OfflineLogDirs). Unlike Kafka's they may be named now and not any more later: a
-    /// full disk has room again when something on it is deleted.
+    /// Unwritable log directories (OfflineLogDirs). Unlike in Kafka, a directory can come back
+    /// online when space is freed.
     pub offline_log_dirs: Vec<Uuid>,
     /// The controller's clock in ms.
     pub now_ms: u64,
 }
 
-/// What a broker learns.
+/// The response to a heartbeat.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HeartbeatAnswer {
-    /// It has applied everything up to its registration.
+    /// Whether the broker has applied the metadata up to its registration.
     pub is_caught_up: bool,
-    /// It leads nothing.
+    /// Whether the broker is fenced.
     pub is_fenced: bool,
-    /// It may stop: nobody is left whom its leaving would take by surprise.
+    /// Whether the controlled shutdown is complete.
     pub should_shut_down: bool,
 }
 
-/// Why a heartbeat does not count.
+/// The reason for rejecting a heartbeat.
 #[derive(Debug, Error, Clone, Copy, PartialEq, Eq)]
 pub enum HeartbeatError {
-    /// It must register first.
+    /// The broker must register first.
     #[error("broker {0} is not registered")]
     NotRegistered(i32),
     /// A later registration exists.
     #[error("broker {0} has registered again since epoch {1}")]
     StaleEpoch(i32, i64),
-    /// Features are on that its registration does not name: it must say anew what it supports.
+    /// The registration does not list all enabled features, so the broker must re-register.
     #[error("broker {0} registered before features that it may not support were enabled")]
     OldFeatures(i32),
 }
 
 impl HeartbeatError {
-    /// Kafka's code for it.
+    /// Returns the Kafka error code.
     pub fn code(&self) -> ErrorCode {
         match self {
             HeartbeatError::NotRegistered(_) => ErrorCode::BROKER_ID_NOT_REGISTERED,
-            // Brokers of every version register again then.
+            // This code makes brokers of every version re-register.
             HeartbeatError::StaleEpoch(..) | HeartbeatError::OldFeatures(_) => {
                 ErrorCode::STALE_BROKER_EPOCH
             }
@@ -99,7 +100,7 @@ impl Command for BrokerHeartbeat {
             fencing::fenced(controller, &mut draft, id);
             is_fenced = true;
         } else if broker.fenced && is_caught_up && !self.want_fence && !self.want_shut_down {
-            // Levels are raised without those that are away.
+            // Feature levels can be raised while a broker is offline.
             if features::is_any_unknown(controller.image.features(), &broker.features) {
                 return Decision::refusal(Err(HeartbeatError::OldFeatures(id)));
             }
@@ -107,7 +108,7 @@ impl Command for BrokerHeartbeat {
             fencing::unfenced(controller, &mut draft, id);
             is_fenced = false;
         }
-        // It sees for itself, in the metadata up to this decision, that it leads nothing that another could lead.
+        // The metadata up to this point shows the broker that all movable leaderships have moved.
         let moved = draft.records.is_empty();
         let should_shut_down = self.want_shut_down && (moved || is_fenced);
         draft.decision(false, Ok(HeartbeatAnswer { is_caught_up, is_fenced, should_shut_down }))

@@ -1,7 +1,8 @@
-//! The controller: decides what a request changes. No I/O, no clock, no threads.
+//! The controller state machine, which turns requests into metadata records without I/O, a clock or
+//! threads.
 //!
-//! A [`Command`] looks at the image and gives a [`Decision`]: records, and the answer to send once they are durable.
-//! Commands that carry several topics or resources answer each of them by itself: one bad topic does not stop the others.
+//! A [`Command`] reads the image and returns a [`Decision`]: records, and the response to send once
+//! they are durable. Topics and resources in a batch succeed or fail independently.
 
 mod acls;
 mod alter_configs;
@@ -74,17 +75,17 @@ use self::sessions::Sessions;
 use crate::image::MetadataImage;
 use crate::record::MetadataRecord;
 
-/// The most partitions that one request may create (Kafka's limit).
+/// Maximum partitions created per request (Kafka's limit).
 pub const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;
-/// The most partitions that the cluster may have: bounds the image, snapshots and Metadata answers.
+/// Maximum partitions per cluster. Bounds the image, snapshots and Metadata responses.
 pub const MAX_PARTITIONS: usize = 1_000_000;
 
-/// What a request wants changed.
+/// A requested metadata change.
 pub trait Command {
-    /// What the client learns when the records are durable.
+    /// The response, sent once the records are durable.
     type Answer;
 
-    /// Decides on the controller's present image.
+    /// Evaluates the command against the current image.
     fn decide(
         self,
         controller: &mut Controller,
@@ -92,7 +93,7 @@ pub trait Command {
     ) -> Decision<Self::Answer>;
 }
 
-/// What a command changes, and what to answer.
+/// The records and response produced by a command.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Decision<A> {
     /// One frame of the log; empty when nothing changes.
@@ -102,18 +103,18 @@ pub struct Decision<A> {
 }
 
 impl<A> Decision<A> {
-    /// Nothing changes.
+    /// Creates a decision without records.
     fn refusal(answer: A) -> Self {
         Self { records: Vec::new(), answer }
     }
 }
 
-/// Randomness, so that a simulation can give its own.
+/// A source of randomness that simulations can replace.
 pub trait Entropy {
-    /// Sixteen random bytes.
+    /// Returns sixteen random bytes.
     fn bytes(&mut self) -> [u8; 16];
 
-    /// A random (version 4) id, never zero and never one that Kafka reserves.
+    /// Returns a random version 4 UUID that is neither zero nor reserved by Kafka.
     fn uuid(&mut self) -> Uuid {
         let mut bytes = self.bytes();
         bytes[6] = (bytes[6] & 0x0f) | 0x40;
@@ -122,20 +123,20 @@ pub trait Entropy {
     }
 }
 
-/// What the controller takes from the broker's configuration.
+/// Controller settings from the broker configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ControllerSettings {
-    /// `num.partitions`: for topics that do not say.
+    /// `num.partitions`: the default for new topics.
     pub num_partitions: i32,
-    /// `default.replication.factor`: for topics that do not say.
+    /// `default.replication.factor`: the default for new topics.
     pub default_replication_factor: i16,
     /// `delete.topic.enable`.
     pub delete_topic_enable: bool,
-    /// `min.insync.replicas`: for topics that do not say, where the metadata has no default for all brokers.
+    /// `min.insync.replicas`: used if there is no topic override or dynamic cluster default.
     pub min_insync_replicas: usize,
-    /// `unclean.leader.election.enable`: for topics that do not say.
+    /// `unclean.leader.election.enable`: the default for topics.
     pub unclean_leader_election_enable: bool,
-    /// `broker.session.timeout.ms`: a broker that is not heard of for so long is fenced.
+    /// `broker.session.timeout.ms`: time without a heartbeat after which a broker is fenced.
     pub session_timeout_ms: u64,
 }
 
@@ -152,23 +153,23 @@ impl Default for ControllerSettings {
     }
 }
 
-/// The controller's state: the image that its decisions stand on, and the rules.
+/// The controller's metadata image and settings.
 #[derive(Debug, Clone)]
 pub struct Controller {
     image: Arc<MetadataImage>,
     settings: ControllerSettings,
     schema: Arc<dyn ConfigSchema>,
     sessions: Sessions,
-    /// Nobody is eligible to lead any more by the minimum of in-sync replicas that an earlier active controller went by.
+    /// Whether the ELR has been revised under this controller's minimum ISR.
     reviewed: bool,
-    /// Brokers that were starting when leaders were looked for last.
+    /// Brokers that were starting during the last election round.
     starting: BTreeSet<i32>,
     #[cfg(any(test, feature = "planted"))]
     planted: Option<Planted>,
 }
 
 impl Controller {
-    /// A controller over an image.
+    /// Creates a controller from an image.
     pub fn new(
         image: Arc<MetadataImage>,
         settings: ControllerSettings,
@@ -187,19 +188,19 @@ impl Controller {
         }
     }
 
-    /// The image that decisions stand on.
+    /// Returns the image that commands are evaluated against.
     pub fn image(&self) -> &Arc<MetadataImage> {
         &self.image
     }
 
-    /// A leadership of the quorum begins: what an earlier one knew of brokers' sessions is too old.
+    /// Starts a term as the active controller and discards stale broker sessions.
     pub fn begin_term(&mut self) {
         self.sessions.clear();
         self.reviewed = false;
         self.starting.clear();
     }
 
-    /// Decides a command; the image stays as it is until [`Controller::advance`].
+    /// Evaluates a command. The image is unchanged until [`Controller::advance`].
     pub fn decide<C: Command>(
         &mut self,
         command: C,
@@ -208,19 +209,20 @@ impl Controller {
         command.decide(self, entropy)
     }
 
-    /// Whether a broker is not up, and was heard of within a session: it opens its logs, or is about to start again.
+    /// Returns whether a broker is inactive but was seen within a session, so is loading logs or
+    /// restarting.
     fn is_starting(&self, broker: i32) -> bool {
         let is_fenced = self.image.broker(broker).is_some_and(|of| of.fenced);
         is_fenced && self.sessions.is_heard_of(broker)
     }
 
-    /// Takes the image that the decided records lead to; later decisions stand on it.
+    /// Installs the image that results from the decided records.
     pub fn advance(&mut self, image: Arc<MetadataImage>) {
         self.image = image;
     }
 }
 
-/// The image while one command is decided: later items of a batch see what earlier ones do.
+/// A command's working image, in which later batch items see earlier changes.
 struct Draft {
     image: MetadataImage,
     records: Vec<MetadataRecord>,

@@ -2,24 +2,21 @@ use thiserror::Error;
 
 use crate::image::TopicsImage;
 
-/// Longest name of a topic (a folder is called `<topic>-<partition>`).
+/// Maximum topic name length, since directories are named `<topic>-<partition>`.
 const MAX_NAME_LENGTH: usize = 249;
 
-/// Why a topic cannot have a name.
+/// An invalid topic name.
 #[derive(Debug, Error, Clone, PartialEq, Eq)]
 pub enum NameError {
-    /// The empty string.
     #[error("Topic name is invalid: the empty string is not allowed")]
     Empty,
     /// `.` or `..`.
     #[error("Topic name is invalid: '.' or '..' is not allowed")]
     Dots,
-    /// Longer than 249 characters.
     #[error(
         "Topic name is invalid: the length of '{0}' is longer than the max allowed length {MAX_NAME_LENGTH}"
     )]
     TooLong(String),
-    /// A character outside `[a-zA-Z0-9._-]`.
     #[error(
         "Topic name is invalid: '{0}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"
     )]
@@ -34,7 +31,7 @@ pub enum NameError {
     },
 }
 
-/// Checks a topic's name by itself.
+/// Validates the syntax of a topic name.
 ///
 /// # Errors
 /// See [`NameError`] (all but `Collides`).
@@ -52,7 +49,7 @@ pub fn check_topic_name(name: &str) -> Result<(), NameError> {
 /// Checks that no topic exists whose name differs only by `.` and `_`.
 pub(super) fn check_collision(name: &str, topics: &TopicsImage) -> Result<(), NameError> {
     let mut parts = name.split(['.', '_']);
-    // The ways to write the name so far that some topic begins with.
+    // Spellings of the prefix so far that match an existing topic.
     let mut spellings = Vec::from_iter(parts.next().map(str::to_owned));
     for part in parts {
         let longer = |begun: &String| ['.', '_'].map(|mark| format!("{begun}{mark}{part}"));
@@ -69,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_collide_that_differ_by_dots_and_underscores_alone() {
+    fn dots_and_underscores_collide() {
         let mut image = crate::MetadataImage::default();
         for (id, name) in (1..).zip(["a.b_c", "a_b.cd", "_x.", "plain"]) {
             let topic_id = protocol::Uuid([id; 16]);
@@ -85,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn names() {
+    fn validates_topic_names() {
         let long = "a".repeat(249);
         let longer = "a".repeat(250);
         let table = [

@@ -1,4 +1,4 @@
-//! One change of one partition: who leads it, who is in sync, who is eligible (KIP-966), whose reassignment is complete.
+//! Changes to a partition's leader, ISR, ELR (KIP-966) and reassignment.
 
 use protocol::Uuid;
 
@@ -7,23 +7,23 @@ use super::rules::TopicRules;
 use crate::image::{MetadataImage, PartitionImage, effective_min_isr};
 use crate::record::PartitionChange;
 
-/// Collects what shall change in a partition, then says what that is as a record.
+/// A builder for a partition change record.
 pub(super) struct PartitionEdit<'a> {
     topic_id: Uuid,
     partition: i32,
     before: &'a PartitionImage,
     rules: TopicRules,
-    /// Says who is there.
+    /// The source of broker liveness.
     image: &'a MetadataImage,
-    /// Not to lead, although the image says that it is there.
+    /// A broker that must not lead even though it is active.
     excluded: Option<i32>,
-    /// May lead, although the image says that it is not there yet.
+    /// A broker that may lead even though it is not yet active.
     included: Option<i32>,
     election: Election,
-    /// Leads, if it is in sync and there.
+    /// The requested leader, elected if it is in sync and active.
     chosen: Option<i32>,
     new_epoch: bool,
-    /// Replicas that came back without all that they had.
+    /// Replicas that may have lost the tail of their log.
     lost_tail: Vec<i32>,
     after: State,
 }
@@ -35,7 +35,7 @@ pub(super) struct State {
     pub(super) isr: Vec<i32>,
     pub(super) elr: Vec<i32>,
     pub(super) last_known_elr: Vec<i32>,
-    /// Replicas without a log, or with a part of one that they have fetched since.
+    /// Replicas that have no log or have only partially refetched it.
     pub(super) emptied: Vec<i32>,
     adding: Vec<i32>,
     pub(super) removing: Vec<i32>,
@@ -51,7 +51,7 @@ impl<'a> PartitionEdit<'a> {
     ) -> Self {
         let election = if rules.unclean_election { Election::Unclean } else { Election::Online };
         let mut after = State::of(before);
-        // Earlier versions let a replica join without saying that it has a log again.
+        // Earlier versions did not clear the empty mark when a replica joined the ISR.
         let complete = [&before.isr, &before.elr, &before.last_known_elr];
         after.emptied.retain(|id| !complete.iter().any(|ids| ids.contains(id)));
         Self {
@@ -70,57 +70,55 @@ impl<'a> PartitionEdit<'a> {
         }
     }
 
-    /// How the leader is chosen.
     pub(super) fn election(mut self, election: Election) -> Self {
         self.election = election;
         self
     }
 
-    /// Nobody who may lack records leads while another eligible replica starts, which has everything. If that one never gets up, the
-    /// second round of `ElectMissingLeaders` from then on finds another leader.
+    /// Prevents an unclean election while an eligible replica is starting. If it never becomes
+    /// active, the second `ElectMissingLeaders` round from then elects another.
     pub(super) fn waiting_for(self, starts: impl Fn(i32) -> bool) -> Self {
         let waits = self.before.elr.iter().any(|id| starts(*id));
         if waits { self.election(Election::Online) } else { self }
     }
 
-    /// Who shall lead, if it is in sync and there.
+    /// Requests `broker` as the leader if it is in sync and active.
     pub(super) fn led_by(mut self, broker: i32) -> Self {
         self.chosen = Some(broker);
         self
     }
 
-    /// Another ISR.
     pub(super) fn isr(mut self, isr: Vec<i32>) -> Self {
         self.after.isr = isr;
         self
     }
 
-    /// A replica is going or gone: it leaves the ISR and does not lead.
+    /// Removes `broker` from the ISR and from leadership.
     pub(super) fn without(mut self, broker: i32) -> Self {
         self.after.isr.retain(|id| *id != broker);
         self.excluded = Some(broker);
         self
     }
 
-    /// A replica may lead that is not there yet, but will be.
+    /// Allows `broker` to lead although it is not yet active.
     pub(super) fn expecting(mut self, broker: i32) -> Self {
         self.included = Some(broker);
         self
     }
 
-    /// The leader gets a new epoch even when it stays the same.
+    /// Bumps the leader epoch even if the leader is unchanged.
     pub(super) fn new_epoch(mut self) -> Self {
         self.new_epoch = true;
         self
     }
 
-    /// A replica may have lost the end of its log: it is no longer sure to hold what was committed.
+    /// Marks a replica as possibly missing committed records at the end of its log.
     pub(super) fn lost_tail(mut self, broker: i32) -> Self {
         self.lost_tail.push(broker);
         self.without(broker)
     }
 
-    /// A replica has another disk, or may come back with one: nothing that it held counts.
+    /// Marks all of a replica's data as lost, because its disk was or may be replaced.
     pub(super) fn lost_disk(mut self, broker: i32) -> Self {
         if !self.after.emptied.contains(&broker) {
             self.after.emptied.push(broker);
@@ -128,7 +126,7 @@ impl<'a> PartitionEdit<'a> {
         self.without(broker)
     }
 
-    /// A reassignment: all replicas meanwhile, those that join and those that go. Whoever was no replica has no log yet.
+    /// Sets the full, adding and removing replica lists. New replicas are marked empty.
     pub(super) fn reassign(
         mut self,
         replicas: Vec<i32>,
@@ -144,7 +142,7 @@ impl<'a> PartitionEdit<'a> {
         self
     }
 
-    /// The record, or `None` when nothing changes.
+    /// Returns the record, or `None` if nothing changes.
     pub(super) fn build(mut self) -> Option<PartitionChange> {
         self.complete_reassignment();
         self.keep_eligible();
@@ -156,7 +154,7 @@ impl<'a> PartitionEdit<'a> {
         let State { replicas, isr, emptied, .. } = &mut self.after;
         emptied.retain(|id| replicas.contains(id) && !isr.contains(id));
         let moved = leader != self.before.leader;
-        // A replica that goes must not go on fetching, or counting, under the epoch that it knew.
+        // A removed replica must be fenced by a new leader epoch.
         let fewer = self.before.replicas.iter().any(|id| !self.after.replicas.contains(id));
         self.after.leader = leader;
         let bump = moved || ((self.new_epoch || fewer) && leader >= 0);
@@ -180,8 +178,8 @@ impl<'a> PartitionEdit<'a> {
         })
     }
 
-    /// Complete once every new replica is in sync and enough of those in sync stay to write with (Kafka takes one for enough):
-    /// the only one that stays may have lost its disk already, and the old replicas have everything.
+    /// Completes once all new replicas are in sync and the remaining ISR meets the minimum. Kafka
+    /// requires only one, but that replica may already have lost its disk.
     fn complete_reassignment(&mut self) {
         let after = &mut self.after;
         if after.adding.is_empty() && after.removing.is_empty() {
@@ -209,8 +207,8 @@ impl<'a> PartitionEdit<'a> {
         after.removing.clear();
     }
 
-    /// Below the minimum ISR nothing is committed any more, so whoever leaves from then on still holds all that was. With enough
-    /// replicas in sync the leader commits without the others, so nobody else is eligible.
+    /// Updates the ELR. Below the minimum ISR nothing is committed, so a replica that leaves still
+    /// has all committed records. At or above the minimum, the ELR is empty.
     fn keep_eligible(&mut self) {
         let minimum = self.minimum();
         let State { replicas, isr, elr, last_known_elr, emptied, .. } = &mut self.after;
@@ -234,7 +232,7 @@ impl<'a> PartitionEdit<'a> {
         }
         *elr = eligible;
         if elr.is_empty() && isr.is_empty() {
-            // Those that were the last to hold everything, should it come to an election among the incomplete.
+            // Remember the last complete replicas, in case only incomplete ones remain.
             for id in was_eligible {
                 if !last_known_elr.contains(&id) {
                     last_known_elr.push(id);

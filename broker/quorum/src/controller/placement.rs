@@ -1,4 +1,4 @@
-//! Which brokers get the replicas of new partitions.
+//! Replica placement for new partitions.
 
 use std::collections::{BTreeMap, HashSet, VecDeque};
 
@@ -7,7 +7,7 @@ use thiserror::Error;
 
 use crate::image::MetadataImage;
 
-/// Why replicas cannot be placed as asked.
+/// An error placing replicas.
 #[derive(Debug, Error, Clone, PartialEq, Eq)]
 pub enum PlacementError {
     /// More replicas than brokers.
@@ -15,21 +15,18 @@ pub enum PlacementError {
         "Unable to replicate the partition {wanted} time(s): The target replication factor of {wanted} cannot be reached because only {brokers} broker(s) are registered."
     )]
     TooFewBrokers {
-        /// Replicas wanted.
         wanted: i16,
         /// Brokers that can take replicas.
         brokers: usize,
     },
-    /// 0 or below -1.
+    /// The replication factor is 0 or below -1.
     #[error("Replication factor must be larger than 0, or -1 to use the default value.")]
     NotPositive,
-    /// A manual assignment that cannot be.
     #[error("{0}")]
     Assignment(String),
 }
 
-/// Chooses replicas for `count` partitions: leaders go round the brokers, replicas of one partition sit on as many
-/// racks as there are.
+/// Places `count` partitions, assigning leaders round-robin and spreading replicas across racks.
 pub(super) fn place(
     image: &MetadataImage,
     first_partition: usize,
@@ -49,14 +46,15 @@ pub(super) fn place(
             brokers: registered,
         });
     }
-    // Topics start at different brokers, so that many topics with one partition do not all land on the first.
+    // Topics start at different brokers, so that many topics with one partition do not all land on
+    // the first.
     let start = image.topics().len();
     let replicas = |partition: usize| {
         let from = start + partition;
         let round = |ids: &[i32], n: usize| -> Vec<i32> {
             (0..n).map(|r| ids[(from + r) % ids.len()]).collect()
         };
-        // Brokers that are away hold replicas only when there is no other way: they will be back.
+        // Use offline brokers only as a last resort. They are expected to return.
         let mut replicas = round(&there, wanted.min(there.len()));
         replicas.extend(round(&away, wanted - replicas.len()));
         replicas

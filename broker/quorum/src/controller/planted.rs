@@ -1,36 +1,36 @@
-//! Bugs of the controller made on purpose, to see that the simulation finds them.
+//! Deliberate controller bugs that the simulation must detect.
 
-/// A known way to be wrong. Only there with the feature `planted`, and only when a test asks for it.
+/// An injected bug. Requires the `planted` feature and must be enabled by a test.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Planted {
-    /// A broker that comes back with another disk counts as if it had lost nothing.
+    /// A broker with a replaced disk is treated as having lost nothing.
     EmptyDiskInSync,
-    /// A broker that comes back with an old copy of its disk counts as if it had lost nothing.
+    /// A broker with a stale copy of its disk is treated as having lost nothing.
     OldDiskInSync,
-    /// A leader that registers again leads on under its old epoch.
+    /// A re-registered leader keeps its leader epoch.
     NoNewEpoch,
-    /// A replica joins the ISR whatever registration its leader has seen (KIP-903).
+    /// A replica joins the ISR regardless of its broker epoch (KIP-903).
     BrokerEpochIgnored,
-    /// A leader's proposal counts although the partition has changed since.
+    /// An ISR change with a stale partition epoch is accepted.
     PartitionEpochIgnored,
-    /// The new replicas of a reassignment are taken for in sync.
+    /// New replicas of a reassignment are treated as in sync.
     ReassignedBeforeInSync,
     /// Any live replica may lead.
     AnybodyLeads,
     /// Silent brokers are never fenced.
     NeverFences,
-    /// A leader's proposal for a topic that was deleted counts for another one that it leads.
+    /// An ISR change for a deleted topic is applied to another topic.
     TopicIdIgnored,
-    /// When `min.insync.replicas` is raised, replicas become eligible to lead that left by the old minimum.
+    /// Raising `min.insync.replicas` makes replicas eligible that left under the old minimum.
     EligibleByOldMinimum,
     /// A broker that is unregistered stays eligible to lead.
     UnregisteredStaysEligible,
-    /// An unclean election that nobody has asked for takes a replica without a log while others that have one are away.
+    /// An automatic unclean election picks an empty replica while those with logs are offline.
     EmptyLogLeads,
 }
 
 impl Planted {
-    /// All of them.
+    /// All injected bugs.
     pub const ALL: [Planted; 12] = [
         Planted::EmptyDiskInSync,
         Planted::OldDiskInSync,
@@ -48,7 +48,7 @@ impl Planted {
 }
 
 impl super::Controller {
-    /// Makes a known mistake from here on.
+    /// Sets the bug to inject.
     pub fn plant(&mut self, planted: Option<Planted>) {
         self.planted = planted;
     }

@@ -3,23 +3,23 @@ use thiserror::Error;
 use super::{Command, Controller, Decision, Entropy};
 use crate::record::MetadataRecord;
 
-/// How many producer ids a broker gets at once (Kafka's block size).
+/// Producer ids per block, as in Kafka.
 const BLOCK: i32 = 1000;
 
-/// A broker needs producer ids to give to clients.
+/// Allocates a block of producer ids to a broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AllocateProducerIds;
 
-/// Ids that no other broker was or will be given.
+/// A range of producer ids reserved for one broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ProducerIdBlock {
     /// First id.
     pub first: i64,
-    /// How many.
+    /// Number of ids.
     pub len: i32,
 }
 
-/// All 2⁶³ ids are used up.
+/// All 2⁶³ ids are exhausted.
 #[derive(Debug, Error, Clone, Copy, PartialEq, Eq)]
 #[error("producer ids are exhausted")]
 pub struct ProducerIdError;

@@ -1,11 +1,10 @@
 use super::{Command, Controller, Decision, Entropy};
 use crate::record::MetadataRecord;
 
-/// Shows that this controller is the active one. Its answer comes when a majority of the voters has taken a record that was written
-/// after the question: no other controller was active until then, and the image is at least as new as the question.
+/// Confirms that this controller is active. It completes when a majority has a record written after
+/// the request, so the image is at least as recent as the request.
 ///
-/// The record changes nothing. Without one, a controller that stood still while another took its place would answer by what it knew
-/// before.
+/// The record is a no-op. Without it, a paused and deposed controller would serve stale reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ReadBarrier;
 

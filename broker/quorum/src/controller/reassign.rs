@@ -1,5 +1,5 @@
-//! Moving partitions (AlterPartitionReassignments, KIP-455). Progress is in the partition itself: it is complete when the
-//! leader has brought the last new replica into the ISR.
+//! Partition reassignment (AlterPartitionReassignments, KIP-455). Progress is stored in the
+//! partition, and completes when the last new replica joins the ISR.
 
 use protocol::ErrorCode;
 use thiserror::Error;
@@ -11,42 +11,38 @@ use super::{Command, Controller, Decision, Draft, Entropy};
 use crate::image::{MetadataImage, PartitionImage};
 use crate::record::MetadataRecord;
 
-/// Moves partitions, or stops moving them.
+/// Starts or cancels reassignments.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AlterReassignments {
-    /// Each is answered by itself.
+    /// The reassignments. Each has a separate result.
     pub partitions: Vec<Reassignment>,
     /// Whether a reassignment may change how many replicas a partition has (KIP-860).
     pub allow_replication_factor_change: bool,
 }
 
-/// Where a partition shall be.
+/// A partition's target replicas.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reassignment {
     /// The topic.
     pub topic: String,
     /// The partition.
     pub partition: i32,
-    /// The replicas wanted, the preferred leader first; `None`: stop what is under way.
+    /// The target replicas, preferred leader first. `None` cancels the reassignment.
     pub replicas: Option<Vec<i32>>,
 }
 
-/// Why a partition is not moved.
+/// An error reassigning a partition.
 #[derive(Debug, Error, Clone, PartialEq, Eq)]
 pub enum ReassignError {
-    /// No such topic or partition.
     #[error("The partition does not exist.")]
     Unknown,
-    /// Nothing to stop.
     #[error("No partition reassignment is in progress.")]
     NotInProgress,
-    /// What was there before cannot serve any more.
+    /// None of the original replicas can lead.
     #[error("None of the original replicas is in sync, so the reassignment cannot be cancelled.")]
     NobodyLeft,
-    /// The replicas are not possible.
     #[error(transparent)]
     Placement(#[from] PlacementError),
-    /// Another number of replicas than before, which the request does not allow.
     #[error(
         "The replication factor would change from {0} to {1}, which the request does not allow."
     )]
@@ -54,7 +50,7 @@ pub enum ReassignError {
 }
 
 impl ReassignError {
-    /// Kafka's code for it.
+    /// Returns the Kafka error code.
     pub fn code(&self) -> ErrorCode {
         match self {
             ReassignError::Unknown => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
@@ -108,15 +104,15 @@ fn reassign(
     Ok(edit.build().map(MetadataRecord::PartitionChange))
 }
 
-/// The replicas as they were before the reassignment that is under way.
+/// Returns the replicas from before the current reassignment.
 fn originals(partition: &PartitionImage) -> Vec<i32> {
     let was = |id: &&i32| !partition.adding_replicas.contains(id);
     partition.replicas.iter().filter(was).copied().collect()
 }
 
-/// Who was there before, and, when fewer would be left in sync than writing needs, those whom an overridden or cancelled reassignment
-/// has brought there and who are in sync or eligible, or were the last that were: they may be the only ones that have what is committed,
-/// and go when others have it.
+/// Returns the original replicas. If the ISR would fall below the minimum, also keeps added
+/// replicas that are in the ISR, ELR or last known ELR. They may have the only copy of committed
+/// records, and are removed once others catch up.
 fn kept(
     before: &PartitionImage,
     original: Vec<i32>,
@@ -134,8 +130,8 @@ fn kept(
     original.into_iter().chain(last_holders).collect()
 }
 
-/// New replicas that an overridden reassignment brought into the ISR count as added at once (see
-/// `PartitionEdit::build`).
+/// Starts a reassignment. Replicas that an overridden one brought into the ISR immediately count as
+/// added (see `PartitionEdit::build`).
 fn start<'a>(edit: PartitionEdit<'a>, original: &[i32], target: &[i32]) -> PartitionEdit<'a> {
     let without = |ids: &[i32], of: &[i32]| -> Vec<i32> {
         ids.iter().filter(|id| !of.contains(id)).copied().collect()
@@ -155,7 +151,7 @@ fn cancel<'a>(
         return Err(ReassignError::NotInProgress);
     }
     let original = originals(before);
-    // Also those that stay eligible can lead again, so nothing is lost by going back to them.
+    // Eligible replicas can also lead, so reverting to them loses nothing.
     if !original.iter().any(|id| before.isr.contains(id) || before.elr.contains(id)) {
         return Err(ReassignError::NobodyLeft);
     }

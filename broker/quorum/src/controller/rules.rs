@@ -1,4 +1,4 @@
-//! What a topic's configs say about its partitions' leaders, as the controller sees it.
+//! Topic configs that affect leader election.
 
 use super::Controller;
 #[cfg(doc)]
@@ -6,13 +6,11 @@ use crate::image::PartitionImage;
 use crate::image::{MetadataImage, TopicImage};
 use crate::record::ConfigResource;
 
-/// Kafka's key.
 pub(super) const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 
-/// The rules for one topic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct TopicRules {
-    /// `min.insync.replicas`, at least 1. What a partition goes by is [`PartitionImage::effective_min_isr`].
+    /// `min.insync.replicas`, at least 1. Partitions use [`PartitionImage::effective_min_isr`].
     pub(super) min_insync_replicas: usize,
     /// `unclean.leader.election.enable`.
     pub(super) unclean_election: bool,
@@ -21,7 +19,7 @@ pub(super) struct TopicRules {
 }
 
 impl TopicRules {
-    /// The topic's own config, else the cluster's dynamic default, else what the controller was started with.
+    /// Resolves the topic override, then the dynamic cluster default, then the static config.
     pub(super) fn of(controller: &Controller, image: &MetadataImage, topic: &TopicImage) -> Self {
         let settings = &controller.settings;
         let min = value(image, topic, MIN_INSYNC_REPLICAS).and_then(|text| text.parse().ok());

@@ -1,5 +1,5 @@
-//! When each broker was last heard of. Kept in memory by the active controller only: a new one gives everybody a whole
-//! session.
+//! Broker sessions, kept in memory by the active controller. A new controller grants every broker a
+//! full session.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,16 +9,16 @@ use crate::image::MetadataImage;
 #[derive(Debug, Clone)]
 pub(super) struct Sessions {
     timeout_ms: u64,
-    /// When each session began, or went on.
+    /// When each session was started or renewed.
     last_contact_ms: BTreeMap<i32, u64>,
-    /// When each broker was heard of. A new controller gives everybody a session, but has heard of nobody.
+    /// Last actual contact with each broker, excluding sessions granted on failover.
     heard_ms: BTreeMap<i32, u64>,
-    /// Fenced brokers that lead nothing that another could, and will not before they are heard of again.
+    /// Fenced brokers that have no movable leaderships until their next contact.
     without_leaderships: BTreeSet<i32>,
 }
 
 impl Sessions {
-    /// `broker.session.timeout.ms`.
+    /// Creates a tracker with `broker.session.timeout.ms`.
     pub(super) fn new(timeout_ms: u64) -> Self {
         Self {
             timeout_ms,
@@ -28,7 +28,7 @@ impl Sessions {
         }
     }
 
-    /// Forgets everybody: another controller has been active meanwhile.
+    /// Discards all sessions after another controller has been active.
     pub(super) fn clear(&mut self) {
         self.last_contact_ms.clear();
         self.heard_ms.clear();
@@ -47,22 +47,24 @@ impl Sessions {
         self.heard_ms.remove(&broker);
     }
 
-    /// Whether its session goes on; a broker that was not heard of yet has had no chance to be.
+    /// Returns whether the session is unexpired. A broker not yet seen counts as alive.
     pub(super) fn is_alive(&self, broker: i32, now_ms: u64) -> bool {
         let last = self.last_contact_ms.get(&broker);
         last.is_none_or(|last| now_ms.saturating_sub(*last) < self.timeout_ms)
     }
 
-    /// Whether a broker has been heard of within a session before any was heard of last.
+    /// Returns whether the broker was seen within one session of the latest contact with any
+    /// broker.
     pub(super) fn is_heard_of(&self, broker: i32) -> bool {
         let latest = self.heard_ms.values().max().copied().unwrap_or_default();
         let heard = self.heard_ms.get(&broker);
         heard.is_some_and(|heard| latest.saturating_sub(*heard) < self.timeout_ms)
     }
 
-    /// Unfenced brokers whose session is over. Those that were not heard of yet get a session from now on. Brokers that seem to have died
-    /// together, as by a power failure, are given together, so that none is elected in place of another: while one is silent for half a
-    /// session, the others wait for it, half a session at most.
+    /// Returns unfenced brokers with expired sessions, and starts sessions for unseen ones. If
+    /// another broker has been silent for half a session, expiry waits for it, at most half a
+    /// session. Brokers that fail together are thus fenced together, and none is elected to replace
+    /// another.
     pub(super) fn expired(&mut self, image: &MetadataImage, now_ms: u64) -> Vec<i32> {
         let expired = self.silent(image, now_ms, false);
         let silent_ms = |id: i32| now_ms.saturating_sub(self.last_contact_ms[&id]);
@@ -74,14 +76,14 @@ impl Sessions {
         if waits { Vec::new() } else { expired }
     }
 
-    /// Fenced brokers whose session is over, but for those that are known to lead nothing that another could.
+    /// Returns fenced brokers with expired sessions that may have movable leaderships.
     pub(super) fn never_up(&mut self, image: &MetadataImage, now_ms: u64) -> Vec<i32> {
         let mut silent = self.silent(image, now_ms, true);
         silent.retain(|id| !self.without_leaderships.contains(id));
         silent
     }
 
-    /// These fenced brokers lead nothing that another could.
+    /// Records that these fenced brokers have no movable leaderships.
     pub(super) fn lead_nothing(&mut self, brokers: Vec<i32>) {
         self.without_leaderships.extend(brokers);
     }

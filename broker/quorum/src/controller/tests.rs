@@ -17,7 +17,8 @@ impl Entropy for Count {
     }
 }
 
-/// `num` is a number, `list` a list with the default `x`, `fixed` read-only; `min`, `max` must be in order.
+/// `num` is a number, `list` a list with the default `x`, `fixed` read-only; `min`, `max` must be
+/// in order.
 #[derive(Debug)]
 struct SmallSchema;
 
@@ -156,7 +157,7 @@ fn assigned(name: &str, assignments: &[(i32, &[i32])]) -> NewTopic {
 }
 
 #[test]
-fn each_topic_of_a_batch_is_answered_by_itself() {
+fn batched_topics_have_independent_results() {
     let mut world = World::new(3);
     assert_eq!(world.create(vec![topic("old", 1, 1), topic("a.b", 1, 1)]), [ErrorCode::NONE; 2]);
     let table = [
@@ -235,7 +236,7 @@ fn validate_only_changes_nothing() {
 }
 
 #[test]
-fn a_topic_created_again_has_another_id() {
+fn recreated_topic_has_new_id() {
     let mut world = World::new(1);
     world.create(vec![topic("t", 1, 1)]);
     let first = world.controller.image().topic("t").unwrap().id;
@@ -298,7 +299,7 @@ fn partitions_only_grow() {
 }
 
 #[test]
-fn topics_in_which_things_are_found_by_it_keep_their_number_of_partitions() {
+fn hashed_internal_topics_cannot_be_expanded() {
     let mut world = World::new(1);
     let lost = [("__consumer_offsets", "committed offsets"), ("__transaction_state", "never end")];
     for (name, lost) in lost {
@@ -350,7 +351,7 @@ fn configs_are_set_appended_subtracted_and_deleted() {
 }
 
 #[test]
-fn configs_of_unknown_resources_are_refused_and_the_old_call_replaces_all() {
+fn rejects_unknown_resources_and_legacy_alter_replaces_all() {
     let mut world = World::new(1);
     let set = [("num", ConfigOp::Set("1".into()))];
     let topic_error = world.alter(&ConfigResource::Topic("t".into()), &set).unwrap_err();
@@ -373,7 +374,7 @@ fn configs_of_unknown_resources_are_refused_and_the_old_call_replaces_all() {
 }
 
 #[test]
-fn a_broker_that_comes_back_leads_in_a_new_epoch() {
+fn restarted_broker_leads_in_new_epoch() {
     let mut world = World::new(1);
     world.create(vec![topic("t", 2, 1)]);
     let first = world.controller.image().broker(0).unwrap().epoch;

@@ -5,13 +5,13 @@ use security::token::DelegationToken;
 use super::{Command, Controller, Decision, Entropy};
 use crate::table::Table;
 
-/// Whoever can log in can ask for tokens: these bound what one principal adds to the image.
+/// Any authenticated user can create tokens, so bound what one principal adds to the image.
 const MAX_TOKENS_PER_REQUESTER: usize = 10_000;
 const MAX_BYTES_OF_NAMES: usize = 4096;
-/// The most tokens that one frame of the log removes.
+/// Maximum tokens removed per log frame.
 const MAX_REMOVALS: usize = 1000;
 
-/// Adds a delegation token. The answer is its id.
+/// Adds a delegation token and returns its id.
 #[derive(Debug, Clone)]
 pub struct CreateToken(pub DelegationToken);
 
@@ -38,16 +38,16 @@ impl Command for CreateToken {
     }
 }
 
-/// Renews a token or ends it. The answer is when it expires.
+/// Renews or expires a token and returns its expiry time.
 #[derive(Debug, Clone)]
 pub struct ChangeToken {
     /// The token.
     pub id: String,
-    /// Who asks.
+    /// The requester.
     pub principal: Principal,
-    /// How long it is to last from now on; with a negative period it is removed.
+    /// The new lifetime from now. A negative value removes the token.
     pub period_ms: i64,
-    /// Milliseconds since 1970.
+    /// Unix time in milliseconds.
     pub now_ms: i64,
 }
 
@@ -75,10 +75,10 @@ impl Command for ChangeToken {
     }
 }
 
-/// Removes some of the tokens that have expired. The answer is how many.
+/// Removes a batch of expired tokens and returns the count.
 #[derive(Debug, Clone, Copy)]
 pub struct RemoveExpiredTokens {
-    /// Milliseconds since 1970.
+    /// Unix time in milliseconds.
     pub now_ms: i64,
 }
 

@@ -6,32 +6,29 @@ use super::{Command, Controller, Decision, Draft, Entropy};
 use crate::image::{MetadataImage, PartitionImage};
 use crate::record::MetadataRecord;
 
-/// Partitions that a refusal names; the rest are counted.
+/// Maximum partitions listed in the error. The rest are only counted.
 const MAX_NAMED: usize = 5;
 
-/// A broker is gone for good (UnregisterBroker).
+/// Removes a broker permanently (UnregisterBroker).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct UnregisterBroker {
     /// Node id.
     pub broker_id: i32,
 }
 
-/// Why a broker stays.
+/// An error unregistering a broker.
 #[derive(Debug, Error, Clone, PartialEq, Eq)]
 pub enum UnregisterError {
-    /// It is not there.
     #[error("Broker ID {0} is not currently registered")]
     NotRegistered(i32),
-    /// No other replica is known to have all records of some partitions.
     #[error(
         "No broker but {broker_id} is known to have all records of {partitions} partition(s), among them {}. Move them to other \
          brokers, or delete their topics, before you unregister it.",
         named.join(", ")
     )]
     LastReplica {
-        /// The broker.
         broker_id: i32,
-        /// How many partitions.
+        /// Number of affected partitions.
         partitions: usize,
         /// The first of them, as `topic-partition`.
         named: Vec<String>,
@@ -39,7 +36,7 @@ pub enum UnregisterError {
 }
 
 impl UnregisterError {
-    /// Kafka's code for it.
+    /// Returns the Kafka error code.
     pub fn code(&self) -> ErrorCode {
         match self {
             UnregisterError::NotRegistered(_) => ErrorCode::BROKER_ID_NOT_REGISTERED,
@@ -70,7 +67,7 @@ impl Command for UnregisterBroker {
     }
 }
 
-/// How many partitions would have nobody left who is known to have all their records, and the names of the first.
+/// Returns the count and first names of the partitions whose only complete replica is `broker`.
 fn only_on(image: &MetadataImage, broker: i32) -> (usize, Vec<String>) {
     let (mut count, mut named) = (0, Vec::new());
     for topic in image.topics().iter() {

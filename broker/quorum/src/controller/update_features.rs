@@ -9,20 +9,20 @@ use crate::image::{BrokerImage, MetadataImage};
 use crate::record::MetadataRecord;
 
 const TRANSACTIONS: &str = "transaction.version";
-/// Made for the first transactional id.
+/// Created for the first transactional id.
 pub(super) const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
-/// Changes levels: all of them, or none.
+/// Changes feature levels atomically.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UpdateFeatures {
     /// Each feature at most once.
     pub updates: Vec<FeatureUpdate>,
-    /// Only check.
+    /// Whether to validate without applying.
     pub validate_only: bool,
 }
 
 impl UpdateFeatures {
-    /// Whether there are transactions now, and none after it.
+    /// Returns whether this update disables transactions.
     pub fn turns_transactions_off(&self, now: &MetadataImage) -> bool {
         let ends = |of: &FeatureUpdate| of.name == TRANSACTIONS && of.level == 0;
         let is_meant = self.updates.iter().any(|update| ends(update) && update.allow_downgrade);
@@ -30,73 +30,50 @@ impl UpdateFeatures {
     }
 }
 
-/// As [`UpdateFeatures`], also where an earlier version that is started afterwards would misread what is there (Kafka's
-/// UNSAFE_DOWNGRADE). Transactions must have ended: the controller does not know that.
+/// Like [`UpdateFeatures`], even if an earlier version would misread existing data (Kafka's
+/// UNSAFE_DOWNGRADE). The caller must ensure that no transactions are open.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UpdateFeaturesUnsafely(pub UpdateFeatures);
 
-/// The level that a feature shall have.
+/// A requested feature level.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FeatureUpdate {
     /// Kafka's name.
     pub name: String,
-    /// 0 takes the feature away.
+    /// The new level. 0 disables the feature.
     pub level: i16,
-    /// Whether a lower level than now is meant.
+    /// Whether the update is a downgrade.
     pub allow_downgrade: bool,
 }
 
-/// Why a level is not changed.
+/// An error updating a feature.
 #[derive(Debug, Error, Clone, PartialEq, Eq)]
 pub enum FeatureError {
-    /// No such feature here.
     #[error("the feature {0} is not supported by this cluster's version")]
     Unknown(String),
-    /// The level is out of range.
     #[error(
         "{name} cannot be set to level {level}: this cluster's version supports {min} to {max}"
     )]
-    Level {
-        /// The feature.
-        name: String,
-        /// As asked.
-        level: i16,
-        /// Lowest.
-        min: i16,
-        /// Highest.
-        max: i16,
-    },
-    /// A lower level than now, which was not said to be meant.
+    Level { name: String, level: i16, min: i16, max: i16 },
+    /// The level is lower, but the update is not marked as a downgrade.
     #[error("{name} is at level {now}; lowering it to {level} requires a downgrade request")]
     Downgrade {
-        /// The feature.
         name: String,
-        /// Its level.
+        /// The current level.
         now: i16,
-        /// As asked.
         level: i16,
     },
-    /// A higher level than now, as a downgrade.
     #[error("{name} is at level {now}; cannot downgrade to the higher level {level}")]
     NotLower {
-        /// The feature.
         name: String,
-        /// Its level.
+        /// The current level.
         now: i16,
-        /// As asked.
         level: i16,
     },
-    /// A broker does not know the level.
+    /// A broker does not support the level.
     #[error("node {broker_id} does not support {name} {level}")]
-    Unsupported {
-        /// The node.
-        broker_id: i32,
-        /// The feature.
-        name: String,
-        /// As asked.
-        level: i16,
-    },
-    /// Versions without transactions would take what was aborted for committed.
+    Unsupported { broker_id: i32, name: String, level: i16 },
+    /// Versions without transactions would treat aborted records as committed.
     #[error(
         "{TRANSACTIONS} is needed to read this cluster's data: a version without transactions \
          treats aborted offsets and records as committed, so consumers may skip records. To \
@@ -105,13 +82,12 @@ pub enum FeatureError {
          {TRANSACTIONS}=0)"
     )]
     TransactionsUsed,
-    /// The request names a feature twice.
     #[error("the request names {0} twice")]
     Twice(String),
 }
 
 impl FeatureError {
-    /// Kafka's code for it.
+    /// Returns the Kafka error code.
     pub fn code(&self) -> ErrorCode {
         match self {
             FeatureError::Twice(_) => ErrorCode::INVALID_REQUEST,
@@ -178,7 +154,7 @@ fn check(image: &MetadataImage, update: &FeatureUpdate) -> Result<(), FeatureErr
     Ok(())
 }
 
-/// One may have registered since all were asked.
+/// Rechecks support, because a broker may have registered since all were queried.
 fn check_brokers(controller: &Controller, update: &FeatureUpdate) -> Result<(), FeatureError> {
     let (image, name, level) = (&controller.image, &update.name, update.level);
     if level <= image.feature_level(name) {

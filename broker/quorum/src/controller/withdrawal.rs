@@ -1,4 +1,5 @@
-//! A replica withdraws: its broker cannot open the log, or the log is gone. It proposes the ISR as it is, without itself.
+//! Withdrawal of a replica whose log is lost or cannot be opened. It proposes the current ISR
+//! without itself.
 
 use super::Controller;
 use super::alter_partition::IsrChange;
@@ -7,15 +8,15 @@ use super::rules::TopicRules;
 use crate::image::{MetadataImage, PartitionImage};
 use crate::record::MetadataRecord;
 
-/// Whether `broker`, a replica, proposes `isr` to say that. The partition's epoch in the proposal keeps one that comes late from
-/// being taken for a word on what the replica holds by then.
+/// Returns whether the proposal is a withdrawal. Its partition epoch prevents a delayed proposal
+/// from affecting a replica that has since recovered.
 pub(super) fn is_meant(before: &PartitionImage, broker: i32, isr: &[i32]) -> bool {
     let others = before.isr.iter().filter(|id| **id != broker);
     before.replicas.contains(&broker) && !isr.contains(&broker) && others.eq(isr)
 }
 
-/// The replica is neither in sync nor eligible to lead any more. Where nobody else is, the partition has no leader until somebody asks
-/// for an unclean election, which loses less than an empty log that leads.
+/// Removes the replica from the ISR and ELR. If none is left, the partition stays leaderless until
+/// an unclean election, which loses less than an empty leader would.
 pub(super) fn decide(
     controller: &Controller,
     image: &MetadataImage,

@@ -1,4 +1,4 @@
-//! The identity of a node's further log directories, in which there is no metadata.
+//! The identity of additional log directories, which hold no metadata.
 
 use std::path::Path;
 
@@ -8,11 +8,12 @@ use storage::disk::Disk;
 use super::{FILE_NAME, Identity, IdentityError, parse};
 use crate::controller::Entropy;
 
-/// A replica is found by the directory that was noted for it: two of one id would be taken for each other.
+/// Replicas are located by directory id, so the ids must be unique.
 const COPY_OF_FIRST: &str = "it has the same directory.id as the node's first log directory and may be a copy: use an empty directory";
 
 impl Identity {
-    /// Whether a directory can be a further one of this node, whose first directory's `self` is: it is nobody else's. Changes nothing.
+    /// Checks, without writing, that `dir` belongs to no other node. `self` is the identity of the
+    /// first directory.
     ///
     /// # Errors
     /// See [`IdentityError`].
@@ -27,8 +28,8 @@ impl Identity {
         Ok(())
     }
 
-    /// Reads the identity of a further directory of this node, whose first directory's `self` is, and checks it. A new one gets an id of
-    /// its own, and so does a copy: it may lack what was acknowledged after it was made.
+    /// Reads and validates an additional directory's identity against `self`, that of the first. A
+    /// new directory gets a fresh id, as does a copy, which may lack acknowledged records.
     ///
     /// # Errors
     /// See [`IdentityError`].
@@ -71,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_copy_of_a_directory_is_another_one() {
+    fn copied_directory_gets_new_id() {
         let root = tempfile::tempdir().unwrap();
         let first = Identity { cluster_id: "c".into(), node_id: 3, directory_id: Uuid([9; 16]) };
         let mut entropy = Count(0);

@@ -1,8 +1,9 @@
-//! The version in `meta.properties`: which releases may open a data folder.
+//! The version in `meta.properties`, which controls the releases that may open a data directory.
 //!
-//! A release without transactions would take aborted records for committed ones. Its own metadata says nothing against that, and only an
-//! active controller of a newer release refuses it. But every release refuses a file of a version that it does not know. So the file has
-//! version 2 from before the first record of such a feature is on the disk until the feature is off again.
+//! A release without transactions would treat aborted records as committed. Its metadata does not
+//! prevent that, and only a newer active controller rejects it. Every release does reject an
+//! unknown file version. The file therefore has version 2 from before such a feature's first record
+//! is written until the feature is disabled.
 
 use std::path::{Path, PathBuf};
 
@@ -13,21 +14,21 @@ use crate::features;
 use crate::image::MetadataImage;
 use crate::record::MetadataRecord;
 
-/// Every release reads it.
+/// Readable by every release.
 pub(super) const FIRST: u8 = 1;
-/// Releases read it that know the features which can be off.
+/// Readable by releases that support the optional features.
 pub(super) const WITH_FEATURES: u8 = 2;
 
-/// Keeps the file's version as the metadata needs it.
+/// Keeps the file version in sync with the metadata.
 #[derive(Debug)]
 pub(crate) struct FolderVersion {
     path: PathBuf,
-    /// What the file has, once that was looked at.
+    /// The version on disk, once read.
     written: Option<u8>,
 }
 
 impl FolderVersion {
-    /// Of the data folder that this metadata folder is in.
+    /// Creates a tracker for the data directory that contains `metadata`.
     pub(crate) fn beside(metadata: &Path) -> Self {
         Self { path: metadata.with_file_name(FILE_NAME), written: None }
     }
@@ -41,7 +42,7 @@ impl FolderVersion {
         if records.iter().any(turns_on) { self.write(disk, WITH_FEATURES) } else { Ok(()) }
     }
 
-    /// To be called before anything rests on a committed image. `tail` is what is written and not committed.
+    /// Must be called before a committed image is used. `tail` holds the uncommitted records.
     pub(crate) fn committed<'a>(
         &mut self,
         disk: &dyn Disk,
@@ -82,7 +83,7 @@ fn is_on(feature: &str, level: i16) -> bool {
     level > 0 && features::supported(feature).is_some_and(|known| known.may_be_off)
 }
 
-/// The file's text with another version; all else stays.
+/// Returns `text` with only the version replaced.
 fn with_version(text: &str, version: u8) -> String {
     let is_version =
         |line: &str| line.split_once('=').is_some_and(|(key, _)| key.trim() == "version");

@@ -1,4 +1,4 @@
-//! Access control lists, as [`Table::Acls`] has them: the key of a row is the whole ACL in JSON.
+//! ACLs stored in [`Table::Acls`]. A row's key is the whole ACL as JSON.
 
 use security::acl::{Acl, AclIndex};
 
@@ -12,28 +12,24 @@ pub struct AclsImage {
 }
 
 impl AclsImage {
-    /// All of them, for decisions and listings.
+    /// Returns the index used for authorization and listing.
     pub fn index(&self) -> &AclIndex {
         &self.index
     }
 
-    /// The key of an ACL's row.
     pub(crate) fn key(acl: &Acl) -> String {
-        // An ACL is a plain struct of texts and names, which JSON can always hold.
+        // Serializing a struct of strings and enums cannot fail.
         serde_json::to_string(acl).unwrap_or_default()
     }
 
-    /// The record that creates an ACL.
     pub(crate) fn creation(acl: &Acl) -> MetadataRecord {
         Table::Acls.set(Self::key(acl), &true)
     }
 
-    /// The record that deletes an ACL.
     pub(crate) fn deletion(acl: &Acl) -> MetadataRecord {
         Table::Acls.remove(Self::key(acl))
     }
 
-    /// Takes up a row, or its removal.
     pub(super) fn apply(&mut self, key: &str, value: Option<&str>) {
         let Some(acl) = Table::read(key) else { return };
         if value.is_some() {

@@ -1,4 +1,4 @@
-//! Salted hashes of users' passwords, as [`Table::Credentials`] has them.
+//! Salted password hashes stored in [`Table::Credentials`].
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use security::sasl::scram::{Credential, Hash};
 use crate::record::MetadataRecord;
 use crate::table::Table;
 
-/// The key of the row that says that the initial users were added. All other keys are `MECHANISM:USER`.
+/// Key of the row that marks the initial users as added. Other keys are `MECHANISM:USER`.
 const INITIAL_USERS: &str = "initial-users";
 
 /// Salted hashes of users' passwords.
@@ -20,17 +20,17 @@ pub struct CredentialsImage {
 }
 
 impl CredentialsImage {
-    /// A user's credential for one mechanism.
+    /// Returns a user's credential for one mechanism.
     pub fn get(&self, user: &str, hash: Hash) -> Option<&Credential> {
         self.users.get(user)?.get(&hash)
     }
 
-    /// The users who have a credential, by name.
+    /// Returns the names of the users that have a credential.
     pub fn users(&self) -> impl ExactSizeIterator<Item = &str> {
         self.users.keys().map(|user| &**user)
     }
 
-    /// Whether [`crate::controller::AddInitialUsers`] has been carried out.
+    /// Returns whether [`crate::controller::AddInitialUsers`] has run.
     pub fn has_initial_users(&self) -> bool {
         self.has_initial_users
     }
@@ -52,7 +52,7 @@ impl CredentialsImage {
         Table::Credentials.set(INITIAL_USERS.to_owned(), &true)
     }
 
-    /// Takes up a record if it is about credentials.
+    /// Applies a record if it changes credentials.
     pub(crate) fn follow(&mut self, record: &MetadataRecord) {
         if let MetadataRecord::Config { resource, key, value } = record
             && matches!(Table::of(resource), Some(Table::Credentials))
@@ -61,7 +61,6 @@ impl CredentialsImage {
         }
     }
 
-    /// Takes up a row, or its removal.
     pub(super) fn apply(&mut self, key: &str, value: Option<&str>) {
         if key == INITIAL_USERS {
             self.has_initial_users = value.is_some();

@@ -1,7 +1,7 @@
-//! The listeners of brokers, as [`crate::table::Table::Endpoints`] has them.
+//! Broker listeners stored in [`crate::table::Table::Endpoints`].
 //!
-//! A broker with one listener has no row: its registration says all. A row holds for one registration, because a controller of the first
-//! release registers and unregisters brokers without touching their rows.
+//! A broker with one listener needs no row. A row is valid for one broker epoch, because a
+//! first-release controller registers and unregisters brokers without updating rows.
 
 use std::collections::BTreeMap;
 
@@ -12,20 +12,20 @@ use super::BrokerImage;
 use crate::record::MetadataRecord;
 use crate::table::Table;
 
-/// Where the clients of one listener reach a broker.
+/// The advertised address of a broker listener.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Endpoint {
     /// The listener's name.
     pub listener: Str,
-    /// As advertised.
+    /// The advertised host.
     pub host: Str,
-    /// As advertised.
+    /// The advertised port.
     pub port: u16,
 }
 
 impl Endpoint {
-    /// Copies the texts, so that it holds no request's memory.
+    /// Creates an endpoint, copying the strings out of the request buffer.
     pub fn new(listener: &str, host: &str, port: u16) -> Self {
         Self { listener: Str::copy(listener), host: Str::copy(host), port }
     }
@@ -47,7 +47,8 @@ pub struct EndpointsImage {
 }
 
 impl EndpointsImage {
-    /// The endpoints of a broker's present registration; none if it has only one, or a controller of the first release has registered it.
+    /// Returns the broker's endpoints. Empty if it has only one or was registered by a
+    /// first-release controller.
     pub fn of(&self, broker: &BrokerImage) -> &[Endpoint] {
         match self.brokers.get(&broker.id) {
             Some((epoch, endpoints)) if *epoch == broker.epoch => endpoints,
@@ -55,12 +56,12 @@ impl EndpointsImage {
         }
     }
 
-    /// The one of [`EndpointsImage::of`] that has this listener's name.
+    /// Looks up a listener in [`EndpointsImage::of`].
     pub fn get(&self, broker: &BrokerImage, listener: &str) -> Option<&Endpoint> {
         self.of(broker).iter().find(|endpoint| endpoint.listener == listener)
     }
 
-    /// The record after which a registration has these endpoints, if one is needed.
+    /// Returns the record that sets these endpoints, if they changed.
     pub(crate) fn change(
         &self,
         broker_id: i32,
@@ -81,7 +82,6 @@ impl EndpointsImage {
         has_row.then(|| Table::Endpoints.remove(broker_id.to_string()))
     }
 
-    /// Takes up a row, or its removal.
     pub(super) fn apply(&mut self, key: &str, value: Option<&str>) {
         let Ok(broker_id) = key.parse() else { return };
         let Some(row) = value.and_then(Table::read::<Row>) else {

@@ -1,19 +1,19 @@
-//! What a node holds, by topic *id*: a name may have been another topic's before.
+//! The replicas that a node hosts, matched by topic *id* because names can be reused.
 
 use protocol::Uuid;
 
 use super::MetadataImage;
 
 impl MetadataImage {
-    /// Whether a node is to have a replica of partition `index` of the topic with this id. A replica that it has and is not to have
-    /// goes, folder and all, *before* others are opened: a topic of the same name may be about to take its folder's name.
+    /// Returns whether the partition is assigned to the node. Unassigned replicas must be deleted
+    /// *before* others are opened, because a recreated topic reuses the directory name.
     pub fn hosts(&self, node_id: i32, topic_id: &Uuid, index: i32) -> bool {
         let partition = self.topic_by_id(topic_id).and_then(|topic| topic.partition(index));
         partition.is_some_and(|partition| partition.replicas.contains(&node_id))
     }
 
-    /// Whether a folder that a node finds when it starts, named after partition `index` of topic `name`, is one of its replicas.
-    /// `topic_id` is what the folder says, in Kafka's text form; one that does not say so goes by its name.
+    /// Returns whether a partition directory found at startup is one of the node's replicas.
+    /// `topic_id` is the stored id in Kafka's text form. Without one, the name decides.
     pub fn claims(&self, node_id: i32, name: &str, index: i32, topic_id: Option<&str>) -> bool {
         self.topic(name).is_some_and(|topic| {
             topic_id.is_none_or(|id| id.parse() == Ok(topic.id))
@@ -45,7 +45,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_of_a_deleted_topic_is_not_that_of_a_new_one() {
+    fn recreated_topic_does_not_claim_old_directory() {
         let (old, new) = (Uuid([1; 16]), Uuid([2; 16]));
         let image = image(new);
         let claims = |id: Option<&str>| image.claims(1, "t", 0, id);

@@ -1,4 +1,4 @@
-//! The image: what the cluster's metadata is after a number of records.
+//! The metadata image: cluster state at an offset of the metadata log.
 
 mod acls;
 mod credentials;
@@ -30,7 +30,7 @@ use crate::table::Table;
 /// Dynamic configs of one resource: Kafka's key → value.
 pub type ConfigMap = BTreeMap<String, String>;
 
-/// Everything that the records applied so far say. A clone costs a few reference counts.
+/// The state built from all applied records. Cloning only bumps a few reference counts.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct MetadataImage {
     offset: u64,
@@ -51,101 +51,94 @@ pub struct BrokerImage {
     pub id: i32,
     /// Epoch of its registration.
     pub epoch: i64,
-    /// Where clients reach it.
+    /// The advertised host.
     pub host: Str,
-    /// Where clients reach it.
+    /// The advertised port.
     pub port: u16,
     /// Failure domain.
     pub rack: Option<Str>,
-    /// Not to be given leaderships.
+    /// Whether the broker is excluded from leadership.
     pub fenced: bool,
-    /// This life of the broker's process.
+    /// Identifies this run of the broker process.
     pub incarnation_id: Uuid,
-    /// The broker's data folder.
+    /// The id of the broker's data directory.
     pub directory_id: Uuid,
-    /// About to stop.
+    /// Whether the broker is shutting down.
     pub in_controlled_shutdown: bool,
-    /// Its log directory takes no writes: it is full, or has failed (KIP-858).
+    /// Whether its log directory is full or has failed (KIP-858).
     pub log_dir_offline: bool,
-    /// Epoch of the oldest registration that its folder may remember without having lost anything: under those since then it was
-    /// never let in, and may have died before it could note them.
+    /// The oldest stored epoch that implies no data loss. Later registrations were never unfenced,
+    /// and the broker may have died before persisting them.
     pub whole_since: i64,
-    /// The highest level of each feature that it supports; empty where it has registered with an earlier version.
+    /// The maximum supported feature levels. Empty if registered by an earlier version.
     pub features: Arc<BTreeMap<String, i16>>,
 }
 
-/// A record that contradicts the image: the log is damaged or written by another version.
+/// A record that contradicts the image, due to corruption or an incompatible version.
 #[derive(Debug, Error, PartialEq, Eq)]
 pub enum ApplyError {
-    /// The record speaks of a topic that does not exist.
     #[error("topic {0} does not exist")]
     UnknownTopic(Uuid),
-    /// The record speaks of a topic by a name that does not exist.
     #[error("topic `{0}` does not exist")]
     UnknownTopicName(String),
-    /// A topic of that name exists.
     #[error("topic `{0}` already exists")]
     DuplicateTopic(String),
-    /// Partitions come in order, from 0.
+    /// Partitions must be added in order, starting at 0.
     #[error("topic {topic_id} has {have} partitions, partition {partition} is out of order")]
     PartitionOutOfOrder {
-        /// The topic.
         topic_id: Uuid,
-        /// The partition in the record.
         partition: i32,
-        /// How many there are.
+        /// The current partition count.
         have: usize,
     },
-    /// The record speaks of a partition that does not exist.
     #[error("topic {0} has no partition {1}")]
     UnknownPartition(Uuid, i32),
-    /// The record speaks of a registration that does not exist.
     #[error("broker {0} is not registered with epoch {1}")]
     UnknownBroker(i32, i64),
 }
 
 impl MetadataImage {
-    /// How many records have been applied since the cluster began.
+    /// Returns the number of records applied since cluster creation.
     pub fn offset(&self) -> u64 {
         self.offset
     }
 
-    /// All topics.
+    /// Returns all topics.
     pub fn topics(&self) -> &TopicsImage {
         &self.topics
     }
 
-    /// A topic by name.
+    /// Looks up a topic by name.
     pub fn topic(&self, name: &str) -> Option<&Arc<TopicImage>> {
         self.topics.by_name(name)
     }
 
-    /// A topic by id.
+    /// Looks up a topic by id.
     pub fn topic_by_id(&self, id: &Uuid) -> Option<&Arc<TopicImage>> {
         self.topics.by_id(id)
     }
 
-    /// A partition's state.
+    /// Returns a partition's state.
     pub fn partition(&self, topic: &str, partition: i32) -> Option<&PartitionImage> {
         self.topic(topic)?.partition(partition)
     }
 
-    /// All registered brokers, by node id.
+    /// Returns all registered brokers, ordered by node id.
     pub fn brokers(&self) -> impl ExactSizeIterator<Item = &Arc<BrokerImage>> {
         self.brokers.values()
     }
 
-    /// A registered broker.
+    /// Looks up a registered broker.
     pub fn broker(&self, id: i32) -> Option<&Arc<BrokerImage>> {
         self.brokers.get(&id)
     }
 
-    /// Whether a broker is registered and may be given leaderships.
+    /// Returns whether a broker is registered and may lead.
     pub fn is_active(&self, broker: i32) -> bool {
         self.broker(broker).is_some_and(|broker| broker.is_active())
     }
 
-    /// Dynamic configs of a resource; `None` when it has none.
+    /// Returns a resource's dynamic configs, if any.
     pub fn configs(&self, resource: &ConfigResource) -> Option<&ConfigMap> {
         match resource {
             ConfigResource::Topic(name) => self.topic(name).map(|topic| &*topic.configs),
@@ -153,35 +146,35 @@ impl MetadataImage {
         }
     }
 
-    /// Resources other than topics that have dynamic configs.
+    /// Returns the non-topic resources that have dynamic configs.
     pub fn configured_resources(&self) -> impl Iterator<Item = &ConfigResource> {
         self.configs.keys()
     }
 
-    /// Finalized features and their levels.
+    /// Returns the finalized feature levels.
     pub fn features(&self) -> &BTreeMap<String, i16> {
         &self.features
     }
 
-    /// The finalized level of a feature; 0 when it is off.
+    /// Returns a feature's finalized level, or 0 if disabled.
     pub fn feature_level(&self, name: &str) -> i16 {
         self.features.get(name).copied().unwrap_or(0)
     }
 
-    /// The first producer id that no block contains.
+    /// Returns the first unallocated producer id.
     pub fn next_producer_id(&self) -> i64 {
         self.next_producer_id
     }
 
-    /// The epoch for the next registration of a broker.
+    /// Returns the epoch for the next broker registration.
     pub fn next_broker_epoch(&self) -> i64 {
         self.next_broker_epoch
     }
 
-    /// This image with more records applied, in their order.
+    /// Returns a copy of the image with `records` applied in order.
     ///
     /// # Errors
-    /// The first record that contradicts the image; this image stays as it was.
+    /// If a record contradicts the image.
     pub fn with(&self, records: &[MetadataRecord]) -> Result<MetadataImage, ApplyError> {
         let mut next = self.clone();
         for record in records {
@@ -193,7 +186,7 @@ impl MetadataImage {
     /// Applies one record.
     ///
     /// # Errors
-    /// When the record contradicts the image, which then is as before.
+    /// If the record contradicts the image, which is left unchanged.
     pub fn apply(&mut self, record: &MetadataRecord) -> Result<(), ApplyError> {
         match record {
             MetadataRecord::Topic { name, topic_id } => {
@@ -246,7 +239,7 @@ impl MetadataImage {
                     level => features.insert(name.clone(), *level),
                 };
             }
-            // The quorum's own: they take an offset and are kept by the log (see `crate::raft`).
+            // Raft control records occupy an offset but are tracked by the log (see `crate::raft`).
             MetadataRecord::LeaderChange { .. } | MetadataRecord::Voters { .. } => {}
         }
         self.offset += 1;
@@ -268,7 +261,7 @@ impl MetadataImage {
         Ok(())
     }
 
-    /// The records that make this image from an empty one (a snapshot's content).
+    /// Returns the records that rebuild this image, for a snapshot.
     pub fn to_records(&self) -> Vec<MetadataRecord> {
         let mut records = Vec::new();
         for (name, level) in self.features.iter() {
@@ -296,7 +289,7 @@ impl MetadataImage {
         records
     }
 
-    /// An image from a snapshot: `offset` and `next_broker_epoch` are what the records alone do not say.
+    /// Restores a snapshot. `offset` and `next_broker_epoch` cannot be derived from the records.
     pub(crate) fn from_snapshot(
         offset: u64,
         next_broker_epoch: i64,
@@ -344,12 +337,13 @@ impl BrokerImage {
         }
     }
 
-    /// Whether it may be given leaderships and be in an ISR.
+    /// Returns whether the broker may lead and be in an ISR.
     pub fn is_active(&self) -> bool {
         self.is_readable() && !self.log_dir_offline
     }
 
-    /// Whether it may lead where nobody else can: with a log directory that takes no writes it serves reads.
+    /// Returns whether the broker can serve reads, and so lead as a last resort even if it cannot
+    /// write.
     pub fn is_readable(&self) -> bool {
         !self.fenced && !self.in_controlled_shutdown
     }

@@ -1,7 +1,8 @@
-//! Quotas of clients, as [`crate::table::Table::Quotas`] has them.
+//! Client quotas stored in [`crate::table::Table::Quotas`].
 //!
-//! An entity has one row. Its key is the entity's parts in JSON: `[["user","alice"],["client-id",null]]`. Its value has the numbers as
-//! text, which is read back to the last bit: `{"producer_byte_rate":"1024.0"}`.
+//! Each entity has one row, keyed by its parts as JSON: `[["user","alice"],["client-id",null]]`.
+//! Numbers are stored as strings so that they round-trip exactly:
+//! `{"producer_byte_rate":"1024.0"}`.
 
 use std::collections::BTreeMap;
 
@@ -15,14 +16,14 @@ use crate::table::Table;
 pub struct QuotasImage(Quotas);
 
 impl QuotasImage {
-    /// All of them.
+    /// Returns all quotas.
     pub fn all(&self) -> &Quotas {
         &self.0
     }
 
-    /// The record that gives an entity these quotas and no others.
+    /// Returns the record that replaces an entity's quotas.
     pub(crate) fn record(entity: &Entity, limits: &Limits) -> MetadataRecord {
-        // JSON can hold any list of texts.
+        // Serializing a list of strings cannot fail.
         let key = serde_json::to_string(&entity.parts().collect::<Vec<_>>()).unwrap_or_default();
         if limits.is_empty() {
             return Table::Quotas.remove(key);
@@ -31,7 +32,6 @@ impl QuotasImage {
         Table::Quotas.set(key, &values.collect::<BTreeMap<_, _>>())
     }
 
-    /// Takes up a row, or its removal.
     pub(super) fn apply(&mut self, key: &str, value: Option<&str>) {
         let parts: Vec<(String, Option<String>)> = Table::read(key).unwrap_or_default();
         let parts = parts.iter().map(|(entity_type, name)| (entity_type.as_str(), name.as_deref()));
@@ -55,7 +55,7 @@ mod tests {
     use crate::MetadataImage;
 
     #[test]
-    fn rows_are_read_as_they_were_written() {
+    fn rows_round_trip() {
         let entity = Entity::from_parts([("user", Some("a\",null")), ("client-id", None)]).unwrap();
         let changes = [("request_percentage", Some(0.1 + 0.2)), ("producer_byte_rate", Some(1e18))];
         let limits = Limits::default().changed(&entity, changes).unwrap();

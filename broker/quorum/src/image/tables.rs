@@ -63,7 +63,7 @@ impl MetadataImage {
     }
 }
 
-/// Wrong images, for [`crate::node::Planted`].
+/// Deliberately wrong images for [`crate::node::Planted`].
 #[cfg(feature = "planted")]
 impl MetadataImage {
     /// This image without the rows of a table.

@@ -58,7 +58,7 @@ fn topics_are_found_by_name_and_id() {
 }
 
 #[test]
-fn snapshot_records_make_the_same_image() {
+fn snapshot_records_rebuild_image() {
     let image = sample();
     let copy = MetadataImage::from_snapshot(
         image.offset(),
@@ -78,7 +78,7 @@ fn an_older_image_does_not_change() {
 }
 
 #[test]
-fn a_change_of_leader_raises_both_epochs_and_one_of_isr_only_the_partitions() {
+fn leader_change_bumps_both_epochs_and_isr_change_only_partition_epoch() {
     let change = |isr: Option<Vec<i32>>, leader| {
         MetadataRecord::PartitionChange(PartitionChange {
             topic_id: id(1),
@@ -96,7 +96,7 @@ fn a_change_of_leader_raises_both_epochs_and_one_of_isr_only_the_partitions() {
 }
 
 #[test]
-fn contradicting_records_are_refused() {
+fn rejects_inconsistent_records() {
     let table = [
         MetadataRecord::Topic { name: "a".into(), topic_id: id(9) },
         MetadataRecord::Topic { name: "c".into(), topic_id: id(1) },
@@ -112,7 +112,7 @@ fn contradicting_records_are_refused() {
 }
 
 #[test]
-fn configs_and_features_go_back_to_default() {
+fn configs_and_features_reset_to_default() {
     let records = [
         config(ConfigResource::Broker(None), "log.retention.ms", None),
         config(ConfigResource::Topic("a".into()), "retention.ms", None),

@@ -1,4 +1,4 @@
-//! Delegation tokens, as [`Table::Tokens`] has them: by id, and without their HMAC.
+//! Delegation tokens stored in [`Table::Tokens`] by id, without their HMAC.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,17 +13,16 @@ use crate::table::Table;
 pub struct TokensImage(BTreeMap<Arc<str>, Arc<DelegationToken>>);
 
 impl TokensImage {
-    /// The token with this id. It may have expired.
+    /// Looks up a token, which may have expired.
     pub fn get(&self, id: &str) -> Option<&DelegationToken> {
         self.0.get(id).map(|token| &**token)
     }
 
-    /// All tokens with their ids.
+    /// Iterates over all tokens and their ids.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &DelegationToken)> {
         self.0.iter().map(|(id, token)| (&**id, &**token))
     }
 
-    /// Takes up a row, or its removal.
     pub(super) fn apply(&mut self, key: &str, value: Option<&str>) {
         match value.and_then(Table::read) {
             Some(token) => self.0.insert(key.into(), Arc::new(token)),

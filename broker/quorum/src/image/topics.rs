@@ -28,44 +28,44 @@ pub struct PartitionImage {
     pub isr: Arc<[i32]>,
     /// Leader's node id, -1 when there is none.
     pub leader: i32,
-    /// Raised with every change of leader.
+    /// Incremented on every leader change.
     pub leader_epoch: i32,
-    /// Raised with every change.
+    /// Incremented on every change.
     pub partition_epoch: i32,
-    /// Eligible leader replicas (KIP-966): outside the ISR, yet sure to hold everything that was committed.
+    /// Eligible leader replicas (KIP-966): outside the ISR but holding all committed records.
     pub elr: Arc<[i32]>,
-    /// The last ones that were eligible when an unclean stop took them out of `isr` and `elr`.
+    /// The last eligible replicas, removed from `isr` and `elr` by an unclean shutdown.
     pub last_known_elr: Arc<[i32]>,
-    /// Replicas that have lost their log, and were not in sync since: an unclean election takes any other first.
+    /// Replicas that lost their log and have not caught up. Unclean elections pick them last.
     pub emptied_replicas: Arc<[i32]>,
     /// Replicas that a reassignment adds.
     pub adding_replicas: Arc<[i32]>,
-    /// Replicas that a reassignment takes away.
+    /// Replicas that a reassignment removes.
     pub removing_replicas: Arc<[i32]>,
 }
 
 impl PartitionImage {
-    /// Whether a reassignment is under way.
+    /// Returns whether a reassignment is in progress.
     pub fn is_reassigning(&self) -> bool {
         !self.adding_replicas.is_empty() || !self.removing_replicas.is_empty()
     }
 
-    /// Whether nobody leads it, and no replica that comes back will by itself: none is known to hold everything that was acknowledged.
+    /// Returns whether the partition is leaderless and cannot recover automatically, because no
+    /// replica is known to have all acknowledged records.
     pub fn is_unelectable(&self) -> bool {
         let is_held = !self.isr.is_empty() || !self.elr.is_empty();
-        // The only one that was eligible last leads again when it is back.
+        // A sole last known eligible replica is elected when it returns.
         self.leader < 0 && !is_held && self.last_known_elr.len() != 1
     }
 
-    /// The replicas after the reassignment that is under way, or the present ones.
+    /// Returns the replicas after any ongoing reassignment completes.
     pub fn target_replicas(&self) -> Vec<i32> {
         let stays = |id: &&i32| !self.removing_replicas.contains(id);
         self.replicas.iter().filter(stays).copied().collect()
     }
 
-    /// Fewest in-sync replicas under which records are committed when `min.insync.replicas` is `configured`: a partition that has fewer
-    /// replicas goes by their number. Those that a reassignment is still adding do not count, or a partition with one replica could not
-    /// be written to while it gets more.
+    /// Returns `configured` (`min.insync.replicas`) capped at the replica count. Adding replicas
+    /// are excluded, so a single-replica partition stays writable while it grows.
     pub fn effective_min_isr(&self, configured: usize) -> usize {
         effective_min_isr(configured, &self.replicas, &self.adding_replicas)
     }
@@ -108,7 +108,7 @@ impl PartitionImage {
     }
 }
 
-/// As [`PartitionImage::effective_min_isr`], of a state that is being decided.
+/// Like [`PartitionImage::effective_min_isr`], for a state under construction.
 pub(crate) fn effective_min_isr(configured: usize, replicas: &[i32], adding: &[i32]) -> usize {
     let there = replicas.iter().filter(|id| !adding.contains(id)).count();
     configured.min(there).max(1)
@@ -122,16 +122,16 @@ pub struct TopicsImage {
     partitions: usize,
 }
 
-/// A topic as it was and as it is; `None` where there is none.
+/// A topic before and after a change, or `None` where it does not exist.
 pub type TopicChange<'a> = (Option<&'a Arc<TopicImage>>, Option<&'a Arc<TopicImage>>);
 
 impl TopicImage {
-    /// A partition's state.
+    /// Returns a partition's state.
     pub fn partition(&self, partition: i32) -> Option<&PartitionImage> {
         self.partitions.get(usize::try_from(partition).ok()?)
     }
 
-    /// Partition ids and states, in order.
+    /// Iterates over partition ids and states in order.
     pub fn iter(&self) -> impl Iterator<Item = (i32, &PartitionImage)> {
         (0..).zip(&self.partitions)
     }
@@ -150,23 +150,23 @@ impl TopicImage {
 }
 
 impl TopicsImage {
-    /// A topic by name.
+    /// Looks up a topic by name.
     pub fn by_name(&self, name: &str) -> Option<&Arc<TopicImage>> {
         self.by_name.get(name)
     }
 
-    /// A topic by id.
+    /// Looks up a topic by id.
     pub fn by_id(&self, id: &Uuid) -> Option<&Arc<TopicImage>> {
         self.by_name.get(self.names.get(id)?)
     }
 
-    /// All topics, sorted by name.
+    /// Iterates over all topics, sorted by name.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = &Arc<TopicImage>> {
         self.by_name.values()
     }
 
-    /// The topics that are not as in `before`, each as it was and as it is, sorted by name. One that was deleted and made anew is there
-    /// twice: it has gone, and another has come. Between images that stem from each other this costs about what has changed.
+    /// Returns the topics changed since `before`, sorted by name. A recreated topic appears as a
+    /// deletion and a creation. For related images, the cost is proportional to the changes.
     pub fn changes_since<'a>(&'a self, before: &'a Self) -> Vec<TopicChange<'a>> {
         let mut changes = Vec::new();
         for change in self.by_name.differences(&before.by_name, Arc::ptr_eq) {
@@ -180,22 +180,21 @@ impl TopicsImage {
         changes
     }
 
-    /// Whether the name of a topic begins so.
     pub(crate) fn has_prefix(&self, prefix: &str) -> bool {
         self.by_name.key_from(prefix).is_some_and(|name| name.starts_with(prefix))
     }
 
-    /// How many topics there are.
+    /// Returns the number of topics.
     pub fn len(&self) -> usize {
         self.by_name.len()
     }
 
-    /// Whether there is no topic.
+    /// Returns whether there are no topics.
     pub fn is_empty(&self) -> bool {
         self.by_name.is_empty()
     }
 
-    /// How many partitions all topics have together.
+    /// Returns the total number of partitions.
     pub fn partition_count(&self) -> usize {
         self.partitions
     }

@@ -1,4 +1,4 @@
-//! Snapshots: making one, installing a leader's, reading one for a follower.
+//! Creates, installs and serves snapshots.
 
 use bytes::Bytes;
 use storage::disk::{DiskFailure, OpenMode};
@@ -10,14 +10,14 @@ use super::{
 use crate::image::MetadataImage;
 use crate::raft::VoterSet;
 
-/// A log that could not be compacted grows by this part of its length before the next try.
+/// A failed compaction is retried after the log grows by `1 / GROWS_BY`.
 const GROWS_BY: u64 = 8;
 
 impl MetadataLog {
-    /// Writes a snapshot and starts a new log when the present one has grown large. `image` must be what the log says.
+    /// Writes a snapshot and starts a new log file if the log is large. `image` must match the log.
     ///
     /// # Errors
-    /// The log is as before and can go on, unless it is poisoned.
+    /// If a write fails. The log is unchanged and usable unless poisoned.
     pub fn compact_if_large(&mut self, image: &MetadataImage) -> Result<bool, LogError> {
         if image.offset() != self.next_offset {
             return Ok(false);
@@ -25,12 +25,12 @@ impl MetadataLog {
         self.compact_committed(image, None, 0)
     }
 
-    /// As [`MetadataLog::compact_if_large`] for the log of a replica: `image` is what is committed, `voters` are those that
-    /// the log names up to there. Frames behind the image stay, and `keep_bytes` of those before it, for followers. Returns whether
-    /// there is a new snapshot. Where the disk has no room for it, or for the new log, the present one goes on.
+    /// Like [`MetadataLog::compact_if_large`] for a replicated log, given the committed `image` and
+    /// its `voters`. Keeps the frames after the image, and `keep_bytes` before it for followers.
+    /// Returns whether a snapshot was written. If the disk is full, the current file stays in use.
     ///
     /// # Errors
-    /// The log is as before and can go on, unless it is poisoned.
+    /// If a write fails. The log is unchanged and usable unless poisoned.
     pub fn compact_committed(
         &mut self,
         image: &MetadataImage,
@@ -61,12 +61,12 @@ impl MetadataLog {
         let old = std::mem::replace(&mut self.snapshot, id);
         self.snapshot_bytes = bytes.len() as u64;
         self.restart_from(first_kept)?;
-        // What is left behind by a failure here is removed by the next start.
+        // If this fails, the next start removes the leftovers.
         self.disk.remove(&self.dir.join(snapshot::name(old.offset)))?;
         Ok(true)
     }
 
-    /// Puts a new log file in place of the present one, with the frames from `first_kept` on.
+    /// Replaces the log file with one that starts at frame `first_kept`.
     fn restart_from(&mut self, first_kept: usize) -> Result<(), LogError> {
         let (base_offset, at) = match self.marks.get(first_kept) {
             Some(mark) => (mark.first_offset, mark.at),
@@ -93,7 +93,8 @@ impl MetadataLog {
         Ok(())
     }
 
-    /// Writes a file as a whole. Without room for it nothing has changed, and it is tried again when the log has grown.
+    /// Writes a file atomically. On a full disk, changes nothing and defers the retry until the log
+    /// grows.
     fn write_if_room(&mut self, name: &str, content: &[u8]) -> Result<bool, LogError> {
         match self.disk.write_file_atomically(&self.dir.join(name), content) {
             Ok(()) => {
@@ -113,18 +114,19 @@ impl MetadataLog {
         }
     }
 
-    /// Whether this is a log that has its name already, so that the next start reads it in place of the present one. It is so when only
-    /// the sync of the folder has failed. A snapshot does no harm: the present log goes on from it.
+    /// Returns whether a new log file is already in place, so that the next start would read it.
+    /// This happens if only the directory sync failed. A new snapshot is harmless, since the
+    /// current log continues it.
     fn replaces_present(&self, name: &str) -> bool {
         name.ends_with(".log") && self.disk.exists(&self.dir.join(name)).unwrap_or(true)
     }
 
-    /// Replaces everything by a snapshot that came from the leader; `wanted` is what was asked for. Gives its image and
-    /// the voters that it names.
+    /// Replaces the log with the leader's snapshot, which must match `wanted`. Returns its image
+    /// and voters.
     ///
     /// # Errors
-    /// The bytes are no snapshot, or another one: nothing has changed then ([`LogError::Corrupt`], [`LogError::Apply`]). Or
-    /// the disk refuses: nothing is appended any more.
+    /// If the snapshot is invalid or not the requested one ([`LogError::Corrupt`],
+    /// [`LogError::Apply`]), nothing changes. A disk error poisons the log.
     pub fn install(
         &mut self,
         wanted: SnapshotId,
@@ -159,10 +161,11 @@ impl MetadataLog {
         Ok((read.image, read.voters))
     }
 
-    /// A part of the present snapshot's file, and the file's length; `None` when it is another one.
+    /// Returns a chunk of the snapshot and its total length, or `None` if it is not the current
+    /// one.
     ///
     /// # Errors
-    /// The disk refuses.
+    /// If the read fails.
     pub fn read_snapshot(
         &self,
         id: SnapshotId,

@@ -1,4 +1,4 @@
-//! One command's records as bytes.
+//! The encoding of a frame, which holds one command's records.
 //!
 //! ```text
 //! 0   4  magic "VMF2" (the 2 is the version of this form)
@@ -9,37 +9,38 @@
 //! 24  …  payload: a JSON array of records, and in a log file one white space: see [`Place`]
 //! ```
 //!
-//! # What a power failure leaves
-//! Several frames go to the disk in one write, and of a write that was not synced any sectors may be there, in any order: whole
-//! frames may stand behind one that is not. Such a tail is cut. Damage to what *was* synced looks much the same, but must never
-//! be cut: others count on it. [`Place`] tells them apart. A write begins only after the sync of the one before, so a frame that
-//! begins a write says that everything before it was on disk; and a sector that was never written reads as zeros, because a
-//! file ends where its last write ends, and is cut durably before it is written again. So a tail is torn when all frames behind
-//! the break continue the write that it is in, and the break holds zeros where a sector is missing. (Kafka notes the synced
-//! offset in a file of its own, etcd looks for zeros in the last record; the one would cost a write each time, the other knows no
-//! writes of several records.)
+//! # Torn writes
+//! One write can contain several frames. After a power failure any subset of its unsynced sectors
+//! may survive, so intact frames can follow a broken one. Such a tail is truncated. Corruption of
+//! *synced* data looks similar but must never be truncated, because other nodes rely on it.
+//! [`Place`] distinguishes the two. A write starts only after the previous sync, so its first frame
+//! proves that everything earlier was durable. Unwritten sectors read as zeros, because the file
+//! ends at its last write and is truncated durably before a rewrite. A tail is therefore torn if
+//! all frames after the break continue the same write and the break contains a zeroed sector.
+//! (Kafka's checkpoint file would cost an extra write, and etcd's check of the last record does not
+//! handle multi-record writes.)
 //!
-//! "VMF1", from before there was a quorum, has no epoch (it counts as 0) and is still read.
+//! The pre-quorum format "VMF1" is still readable and is treated as epoch 0.
 
 use super::LogError;
 
 const MAGIC_1: &[u8; 4] = b"VMF1";
 const MAGIC: &[u8; 4] = b"VMF2";
-/// Up to and with the checksum.
+/// Header size, including the checksum.
 const HEAD_BYTES: usize = 12;
-/// Longest payload: bounds what a damaged length makes us look at.
+/// Maximum payload size, to bound reads after a corrupt length.
 const MAX_PAYLOAD_BYTES: usize = 512 * 1024 * 1024;
 
-/// The least that a device writes at once: a sector is there as a whole, or not at all.
+/// The unit that a device writes atomically.
 const SECTOR_BYTES: usize = 512;
 
-/// Where a frame of a log file stands in the write that brought it there. It is written as white space behind the JSON, which
-/// means nothing to versions that do not know it; their frames have none.
+/// A frame's position in its write. Encoded as whitespace after the JSON, which older versions
+/// ignore and do not write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Place {
     /// First: everything before it had been synced.
     Begins,
-    /// Behind another frame of the same write.
+    /// After another frame of the same write.
     Continues,
 }
 
@@ -52,29 +53,32 @@ impl Place {
     }
 }
 
-/// A payload without the white space that says its [`Place`].
+/// Strips the [`Place`] marker from a payload.
 pub(super) fn json(payload: &[u8]) -> &[u8] {
     payload.trim_ascii_end()
 }
 
-/// Where a frame with this payload stands in its write; `None` when a version wrote it that did not say.
+/// Returns the frame's position in its write, or `None` if an older version wrote it.
 pub(super) fn place(payload: &[u8]) -> Option<Place> {
     let last = *payload.last()?;
     [Place::Begins, Place::Continues].into_iter().find(|place| place.byte() == last)
 }
 
-/// What stands at a place of the file.
+/// The result of decoding at a file position.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Found<'a> {
-    /// A whole frame; `len` is that of all its bytes.
-    Frame { first_offset: u64, epoch: i32, payload: &'a [u8], len: usize },
-    /// Nothing more.
+    /// An intact frame of `len` bytes in total.
+    Frame {
+        first_offset: u64,
+        epoch: i32,
+        payload: &'a [u8],
+        len: usize,
+    },
     End,
-    /// No whole frame.
+    /// An incomplete or corrupt frame.
     Broken(&'static str),
 }
 
-/// Appends a frame to `out`.
 pub(super) fn encode(
     out: &mut Vec<u8>,
     first_offset: u64,
@@ -157,18 +161,18 @@ fn parts(bytes: &[u8]) -> Result<(u64, i32, &[u8], usize), &'static str> {
     Ok((u64::from_be_bytes(*offset), epoch, payload, whole))
 }
 
-/// What a log file ends with whose frames are whole up to some place.
+/// The classification of the bytes after the intact frames.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Tail {
-    /// With a write that was interrupted.
+    /// An interrupted write.
     Torn,
-    /// With one that was interrupted, or with damage to what had been synced: a version wrote it that did not say its [`Place`].
+    /// Either torn or corrupt: an older version wrote it without a [`Place`].
     Unclear,
-    /// With damage to what had been synced.
+    /// Corruption of synced data.
     Damaged,
 }
 
-/// Tells them apart; `rest` begins with the first broken frame.
+/// Classifies `rest`, which starts at the first broken frame.
 pub(super) fn tail(rest: &[u8]) -> Tail {
     let (mut damaged, mut tail) = (None, Tail::Torn);
     let mut at = 1;
@@ -187,7 +191,7 @@ pub(super) fn tail(rest: &[u8]) -> Tail {
             _ => at += 1,
         }
     }
-    // Without a frame behind it nothing says that the last one was ever synced.
+    // Without a later frame, there is no evidence that the last one was synced.
     if damaged.is_none_or(misses_a_sector) { tail } else { Tail::Damaged }
 }
 
@@ -195,8 +199,8 @@ fn next_magic(bytes: &[u8]) -> Option<usize> {
     bytes.windows(MAGIC.len()).position(|window| window == MAGIC || window == MAGIC_1)
 }
 
-/// Frames hold no long runs of zeros, and none begins with one. Of the sector in which the write begins only a part may be
-/// missing, but that part has the beginning of a frame.
+/// Detects an unwritten sector. Frames never start with a zero or contain long runs of them. The
+/// write's first sector may be only partly missing, but that part starts a frame.
 fn misses_a_sector(damaged: &[u8]) -> bool {
     let runs = damaged.chunk_by(|a, b| a == b);
     damaged.first() == Some(&0)
@@ -216,7 +220,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn round_trip_and_every_flipped_bit_is_noticed() {
+    fn round_trips_and_detects_every_bit_flip() {
         let mut bytes = Vec::new();
         encode(&mut bytes, 7, 3, b"[]").unwrap();
         assert_eq!(
@@ -270,7 +274,6 @@ mod tests {
         }
     }
 
-    /// What data folders of the first version hold.
     #[test]
     fn the_first_version_is_read_as_epoch_0() {
         let mut fields = 7_u64.to_be_bytes().to_vec();

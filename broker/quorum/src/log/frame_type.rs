@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::{LogError, frame};
 use crate::record::MetadataRecord;
 
-/// One command's records: what the log appends, keeps and sends as a whole. Cheap to clone.
+/// One command's records, appended and replicated atomically. Cheap to clone.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Frame {
     first_offset: u64,
@@ -17,10 +17,10 @@ pub struct Frame {
 }
 
 impl Frame {
-    /// A frame of records.
+    /// Creates a frame from records.
     ///
     /// # Errors
-    /// There are no records, they are too large, or they cannot be written as JSON.
+    /// If the records are empty, too large or cannot be serialized.
     pub fn new(
         first_offset: u64,
         epoch: i32,
@@ -33,10 +33,10 @@ impl Frame {
         Ok(Self { first_offset, epoch, payload, records: records.into() })
     }
 
-    /// A frame from its parts as they are on disk or in a message.
+    /// Parses a frame read from disk or a message.
     ///
     /// # Errors
-    /// Why the payload is not a non-empty array of records that this version understands.
+    /// If the payload is not a non-empty array of known records.
     pub fn parse(first_offset: u64, epoch: i32, payload: Bytes) -> Result<Frame, String> {
         let payload = payload.slice(..frame::json(&payload).len());
         let records: Vec<MetadataRecord> =

@@ -1,13 +1,13 @@
-//! Which frames a log has, and those that it keeps in memory.
+//! The frame index and the cache of recent frames.
 
 use std::collections::VecDeque;
 
 use super::Frame;
 
-/// Bytes of the newest frames that are kept in memory for followers: they are a few frames behind as a rule.
+/// Size of the recent frame cache. Followers usually lag by only a few frames.
 const RECENT_BYTES: usize = 2 * 1024 * 1024;
 
-/// Where a frame begins.
+/// The start position of a frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Mark {
     /// Offset of its first record.
@@ -18,7 +18,6 @@ pub struct Mark {
     pub(super) at: u64,
 }
 
-/// The newest frames.
 #[derive(Debug, Default)]
 pub(super) struct Recent {
     frames: VecDeque<Frame>,
@@ -26,7 +25,7 @@ pub(super) struct Recent {
 }
 
 impl Recent {
-    /// Adds a frame; what is not on disk yet (from `durable_offset` on) is never dropped.
+    /// Adds a frame. Frames at or after `durable_offset` are never evicted.
     pub(super) fn push(&mut self, frame: Frame, durable_offset: u64) {
         self.bytes += frame.payload().len();
         self.frames.push_back(frame);
@@ -41,14 +40,14 @@ impl Recent {
         }
     }
 
-    /// Forgets the frames from an offset on.
+    /// Drops the frames at or after `offset`.
     pub(super) fn truncate(&mut self, offset: u64) {
         while let Some(frame) = self.frames.pop_back_if(|frame| frame.end_offset() > offset) {
             self.bytes -= frame.payload().len();
         }
     }
 
-    /// The frames from the one that begins at `offset`; `None` when it is not here.
+    /// Returns the frames starting at `offset`, or `None` if not cached.
     pub(super) fn from(&self, offset: u64) -> Option<impl Iterator<Item = &Frame>> {
         let index = self.frames.binary_search_by_key(&offset, Frame::first_offset).ok()?;
         Some(self.frames.range(index..))

@@ -1,15 +1,15 @@
 //! The metadata log: the records, durable on a [`Disk`].
 //!
-//! A folder holds at most one snapshot and one log, both named by an offset (records since the cluster began) with 20
-//! digits: `<offset>.snapshot` is everything before that offset, `<offset>.log` everything from it on. The log may begin
-//! before the snapshot, so that followers that are a little behind need no snapshot.
-//! [`frame`] says what the files look like inside. A log that has grown large is replaced: snapshot first (written
-//! beside, synced, renamed), then a new log; what the older files say is in the snapshot, so a crash between any two
-//! steps loses nothing, and the next start cleans up.
+//! The directory holds at most one snapshot and one log, named by 20-digit offsets.
+//! `<offset>.snapshot` covers the records before its offset, and `<offset>.log` those from its
+//! offset on. The log may start before the snapshot, so slightly lagging followers need no
+//! snapshot. See [`frame`] for the format. Compaction writes, syncs and renames the snapshot before
+//! it replaces the log. A crash between steps therefore loses nothing, and the next start cleans
+//! up.
 //!
 //! # Invariants
-//! - A snapshot holds committed records only; what is before its offset is never truncated.
-//! - Frames are in the order of offsets without gaps, and epochs never fall.
+//! - A snapshot holds only committed records, which are never truncated.
+//! - Frame offsets are contiguous, and epochs never decrease.
 
 mod compact;
 mod frame;
@@ -39,17 +39,17 @@ use crate::identity::JOIN_ANEW;
 use crate::image::{ApplyError, MetadataImage};
 use crate::record::MetadataRecord;
 
-/// Longest payload of a frame, in bytes: bounds messages and what a damaged length makes us look at.
+/// Maximum frame payload in bytes. Bounds messages and reads after a corrupt length.
 pub const MAX_FRAME_BYTES: usize = 16 * 1024 * 1024;
 /// A log smaller than this is never compacted.
 const COMPACT_FROM_BYTES: u64 = 4 * 1024 * 1024;
 /// A log is compacted when it is this many times as large as the last snapshot.
 const COMPACT_RATIO: u64 = 2;
 
-/// Which snapshot: the records before `offset`, the last of them written in `epoch`.
+/// Identifies a snapshot by its end offset and last epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct SnapshotId {
-    /// How many records it stands for; 0: there is none.
+    /// The exclusive end offset, or 0 if there is no snapshot.
     pub offset: u64,
     /// Epoch of the last frame before `offset`.
     pub epoch: i32,
@@ -63,82 +63,67 @@ pub struct MetadataLog {
     file: Arc<dyn DiskFile>,
     /// Bytes of complete frames in the file.
     end: u64,
-    /// Frames that are not written yet: they belong at `end`.
+    /// Unwritten frames, to be written at `end`.
     buffer: Vec<u8>,
-    /// All frames, those in the buffer too.
+    /// All frames, including buffered ones.
     marks: VecDeque<Mark>,
     recent: Recent,
     /// Offset before which everything is on disk.
     durable_offset: u64,
-    /// Offset of the next record.
     next_offset: u64,
     /// Offset in the file's name.
     base_offset: u64,
     snapshot: SnapshotId,
     snapshot_bytes: u64,
     compact_from_bytes: u64,
-    /// The disk had no room for a compaction: none is tried before the log is so long.
+    /// The log size at which to retry a compaction that hit a full disk.
     no_room_until: u64,
-    /// After a failed sync nothing is known about the file: every later append is refused.
+    /// Set after a failed sync. The file's state is unknown, so all appends fail.
     poisoned: bool,
 }
 
 /// The metadata log cannot be read or written.
 #[derive(Debug, Error)]
 pub enum LogError {
-    /// The disk refused.
     #[error("metadata log: {0}")]
     Disk(#[from] DiskError),
-    /// A frame in the middle is damaged: acknowledged changes would be lost by going on.
+    /// A frame before the tail is corrupt. Continuing would lose acknowledged changes.
     #[error(
         "metadata log {} is damaged at byte {at} ({why}): {JOIN_ANEW}",
         path.display()
     )]
     Corrupt {
-        /// The file.
         path: PathBuf,
-        /// Where the damage begins.
+        /// The byte position of the corruption.
         at: u64,
-        /// What is wrong.
         why: String,
     },
     /// The records contradict each other.
     #[error("metadata log {}: record {offset} cannot be applied: {source}", path.display())]
     Apply {
-        /// The file.
         path: PathBuf,
         /// Offset of the first record of the frame.
         offset: u64,
-        /// Why.
         source: ApplyError,
     },
     /// The records cannot be written as a frame.
     #[error("metadata records of {0} bytes exceed the maximum frame size")]
     TooLarge(usize),
-    /// A frame that does not continue the log.
     #[error(
         "a frame at offset {offset} of epoch {epoch} does not continue a metadata log that ends at {next_offset}"
     )]
     OutOfOrder {
-        /// The frame's offset.
         offset: u64,
-        /// The frame's epoch.
         epoch: i32,
-        /// Where the log ends.
+        /// The log end offset.
         next_offset: u64,
     },
-    /// What is committed cannot be cut off.
+    /// The truncation offset is inside a frame or the snapshot.
     #[error(
         "cannot truncate the metadata log at {offset}: no frame ends there, or the snapshot at \
          {snapshot} covers it"
     )]
-    Truncate {
-        /// Where the cut was to be.
-        offset: u64,
-        /// Offset of the snapshot.
-        snapshot: u64,
-    },
-    /// The records cannot be written as JSON.
+    Truncate { offset: u64, snapshot: u64 },
     #[error("metadata records cannot be encoded: {0}")]
     Encode(#[from] serde_json::Error),
     /// An earlier write failed.
@@ -147,11 +132,11 @@ pub enum LogError {
 }
 
 impl MetadataLog {
-    /// Opens the log in a folder (made when missing), cuts off a torn tail, and gives the image that the records make.
-    /// For a log that no other node has a part in: everything in it counts.
+    /// Opens or creates an unreplicated log, truncates a torn tail and returns the replayed image.
+    /// All records count as committed.
     ///
     /// # Errors
-    /// Damage other than a torn tail, records that contradict each other, or a disk that refuses.
+    /// If the log is corrupt, its records are inconsistent or a disk operation fails.
     pub fn open(
         disk: Arc<dyn Disk>,
         dir: &Path,
@@ -159,7 +144,7 @@ impl MetadataLog {
         Self::open_with(disk, dir, COMPACT_FROM_BYTES)
     }
 
-    /// As [`MetadataLog::open`], with another size from which the log is compacted.
+    /// Like [`MetadataLog::open`], with a custom compaction threshold.
     ///
     /// # Errors
     /// As [`MetadataLog::open`].
@@ -175,10 +160,10 @@ impl MetadataLog {
         Ok((opened.log, opened.image, opened.recovery))
     }
 
-    /// Opens the log of a replica: what is behind the snapshot may be committed or not.
+    /// Opens a replicated log. Records after the snapshot may be uncommitted.
     ///
     /// # Errors
-    /// Damage other than a torn tail, or a disk that refuses.
+    /// If the log is corrupt or a disk operation fails.
     pub fn open_replica(
         disk: Arc<dyn Disk>,
         dir: &Path,
@@ -217,7 +202,7 @@ impl MetadataLog {
         self.marks.back().map_or(self.snapshot.epoch, |mark| mark.epoch)
     }
 
-    /// Epoch of the frame that ends at `offset`; `None` when none does, or it is not known any more.
+    /// Returns the epoch of the frame that ends at `offset`, if known.
     pub(crate) fn epoch_before(&self, offset: u64) -> Option<i32> {
         let index = match self.marks.binary_search_by_key(&offset, |mark| mark.first_offset) {
             Ok(index) => index,
@@ -234,7 +219,7 @@ impl MetadataLog {
     /// Applies a frame's records.
     ///
     /// # Errors
-    /// They contradict the image.
+    /// If they contradict the image.
     pub fn apply(&self, image: &mut MetadataImage, frame: &Frame) -> Result<(), LogError> {
         for record in frame.records() {
             image.apply(record).map_err(|e| self.cannot_apply(frame.first_offset(), e))?;
@@ -246,10 +231,10 @@ impl MetadataLog {
         LogError::Apply { path: self.path(), offset, source }
     }
 
-    /// Appends commands' records, each command's as one frame, and makes them durable by one sync.
+    /// Appends one frame per command and syncs once.
     ///
     /// # Errors
-    /// Nothing is durable then. After a full disk the next append may succeed; after a failed sync none will.
+    /// If the write fails, nothing is durable. A full disk is retriable, but a failed sync is not.
     pub fn append(&mut self, commands: &[&[MetadataRecord]]) -> Result<(), LogError> {
         for records in commands.iter().filter(|records| !records.is_empty()) {
             let frame = Frame::new(self.next_offset, self.last_epoch(), records.to_vec());
@@ -264,7 +249,7 @@ impl MetadataLog {
     /// Adds a frame at the end; it is durable after [`MetadataLog::flush`].
     ///
     /// # Errors
-    /// The frame does not belong there; or an earlier write failed.
+    /// If the frame does not continue the log, or an earlier write failed.
     pub fn push(&mut self, frame: Frame) -> Result<(), LogError> {
         if self.poisoned {
             return Err(LogError::Poisoned(self.path()));
@@ -288,11 +273,11 @@ impl MetadataLog {
         Ok(())
     }
 
-    /// Makes all frames durable by one sync. Whether there were any that were not.
+    /// Writes and syncs buffered frames. Returns whether there were any.
     ///
     /// # Errors
-    /// The frames since the last flush are dropped. After a full disk the next flush may succeed; after a failed sync none
-    /// will.
+    /// If the write fails, buffered frames are dropped. A full disk is retriable, but a failed sync
+    /// is not.
     pub fn flush(&mut self) -> Result<bool, LogError> {
         if self.poisoned {
             return Err(LogError::Poisoned(self.path()));
@@ -301,8 +286,8 @@ impl MetadataLog {
             return Ok(false);
         }
         if let Err(e) = self.file.write_at(&mut [IoSlice::new(&self.buffer)], self.end) {
-            // A part may be there. It must be gone for good before the same place is written again: what is missing there
-            // after a power failure must read as zeros.
+            // Durably remove the partial write, so that sectors missing from a later torn write
+            // read as zeros.
             let cut = self.file.truncate(self.end).and_then(|()| self.file.sync());
             self.poisoned = e.failure != DiskFailure::Full || cut.is_err();
             self.drop_buffer();
@@ -324,19 +309,17 @@ impl MetadataLog {
         self.forget_from(self.durable_offset);
     }
 
-    /// Drops what is known of the frames from an offset on.
+    /// Drops the in-memory state of frames at or after `offset`.
     fn forget_from(&mut self, offset: u64) {
         while self.marks.pop_back_if(|mark| mark.first_offset >= offset).is_some() {}
         self.recent.truncate(offset);
         self.next_offset = offset;
     }
 
-    /// Cuts the log so that the frame that ends at `offset` is the last one, durably. Nothing happens when it ends
-    /// there or before.
+    /// Durably truncates the log to `offset`. Does nothing if it ends at or before `offset`.
     ///
     /// # Errors
-    /// The snapshot has records behind `offset`, or no frame ends there; or the disk refuses, and then nothing is appended
-    /// any more.
+    /// If `offset` is inside the snapshot or a frame. A disk error poisons the log.
     pub fn truncate(&mut self, offset: u64) -> Result<(), LogError> {
         if offset >= self.next_offset {
             return Ok(());
@@ -357,11 +340,11 @@ impl MetadataLog {
         Ok(())
     }
 
-    /// Frames from the one that begins at `offset` on, as many as fit into `max_bytes`, but at least one; none when no
-    /// frame begins there.
+    /// Reads up to `max_bytes` of frames from `offset`, but at least one. Returns none if no frame
+    /// starts there.
     ///
     /// # Errors
-    /// The file is damaged, or the disk refuses.
+    /// If the file is corrupt or the read fails.
     pub fn frames(&self, offset: u64, max_bytes: usize) -> Result<Vec<Frame>, LogError> {
         if let Some(recent) = self.recent.from(offset) {
             let mut bytes = 0;
@@ -421,7 +404,6 @@ fn read_range(file: &dyn DiskFile, from: u64, len: usize) -> Result<Vec<u8>, Dis
     Ok(bytes)
 }
 
-/// Whether a file of this name in the folder holds a part of the metadata.
 pub(crate) fn is_log_file(name: &str) -> bool {
     let offset_of = |end| recovery::offset_of(name, end);
     offset_of(".log").or_else(|| offset_of(".snapshot")).is_some()

@@ -1,4 +1,4 @@
-//! Opening a log: which files count, and what is in them.
+//! Log recovery at startup.
 
 use std::collections::VecDeque;
 use std::io::IoSlice;
@@ -14,29 +14,29 @@ use super::{Frame, LogError, MetadataLog, SnapshotId, create_log, frame, log_nam
 use crate::image::MetadataImage;
 use crate::raft::VoterSet;
 
-/// What opening the log found.
+/// A summary of log recovery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Recovery {
-    /// Records that came from the snapshot's offset on.
+    /// Records replayed after the snapshot.
     pub replayed_records: u64,
-    /// Bytes of an unfinished append that were cut off.
+    /// Bytes truncated from a torn tail.
     pub truncated_bytes: u64,
     /// Offset of the snapshot that was read.
     pub snapshot_offset: Option<u64>,
 }
 
-/// An opened log, before it is known what of it is committed.
+/// An opened log whose committed offset is not yet known.
 #[derive(Debug)]
 pub struct Opened {
     /// The log.
     pub log: MetadataLog,
-    /// What the snapshot says; it was committed when it was written.
+    /// The snapshot's image, which is committed.
     pub image: MetadataImage,
     /// The voters at the snapshot, when it names any.
     pub voters: Option<VoterSet>,
-    /// The frames behind the snapshot, which may be committed or not.
+    /// The frames after the snapshot, which may be uncommitted.
     pub tail: Vec<Frame>,
-    /// What was found.
+    /// The recovery summary.
     pub recovery: Recovery,
 }
 
@@ -46,8 +46,8 @@ pub(super) fn open(
     compact_from_bytes: u64,
 ) -> Result<Opened, LogError> {
     disk.create_dir(dir)?;
-    // The folder's own name must be durable before anything in it is said to be, and so must the names that a life before this
-    // one may have changed without coming to sync them.
+    // Sync the directory's entry, and any renames that the previous run left unsynced, before
+    // treating its contents as durable.
     if let Some(parent) = dir.parent() {
         disk.sync_dir(parent)?;
     }
@@ -109,7 +109,7 @@ pub(super) fn offset_of(name: &str, end: &str) -> Option<u64> {
     name.strip_suffix(end)?.parse().ok()
 }
 
-/// Older files, whose content the newer ones have, and unfinished files.
+/// Removes superseded and temporary files.
 fn remove_leftovers(
     disk: &dyn Disk,
     dir: &Path,
@@ -128,12 +128,11 @@ fn remove_leftovers(
     Ok(())
 }
 
-/// A log file that was read.
 struct Content {
     file: Arc<dyn DiskFile>,
     end: u64,
     marks: VecDeque<Mark>,
-    /// Frames; after [`Content::of_history`] only those behind the snapshot.
+    /// The frames. [`Content::of_history`] keeps only those after the snapshot.
     tail: Vec<Frame>,
     next_offset: u64,
 }
@@ -143,8 +142,8 @@ impl Content {
         Self { file, end: 0, marks: VecDeque::new(), tail: Vec::new(), next_offset }
     }
 
-    /// This log when the snapshot is of the same history: it has a frame that ends where the snapshot does, of the same
-    /// epoch. Otherwise the snapshot came from a leader in place of the log, and a crash left the log behind.
+    /// Keeps the log only if a frame ends at the snapshot's offset and epoch. Otherwise it is left
+    /// over from a crash while installing a leader's snapshot.
     fn of_history(mut self, snapshot: SnapshotId) -> Option<Self> {
         let reaches = self.next_offset >= snapshot.offset;
         let ends_there = self.tail.iter().find(|frame| frame.end_offset() >= snapshot.offset);
@@ -201,7 +200,8 @@ fn read_log(
                 content.marks.push_back(Mark { first_offset, epoch, at: at as u64 });
                 content.next_offset = read.end_offset();
                 content.tail.push(read);
-                // Earlier versions did not say where a write begins: all that they wrote last may be one.
+                // Earlier versions did not mark write boundaries, so all their trailing frames may
+                // be one write.
                 if frame::place(payload) == Some(Place::Begins) {
                     last_write = at;
                 }
@@ -214,7 +214,7 @@ fn read_log(
     Ok(content)
 }
 
-/// What a person may know, and the file does not say.
+/// Returns advice for an administrator, who may know whether the write was interrupted.
 fn unfinished(path: &Path, at: usize) -> String {
     format!(
         "if the power failed while an earlier version was running, this is only an incomplete \
@@ -223,9 +223,8 @@ fn unfinished(path: &Path, at: usize) -> String {
     )
 }
 
-/// What was read counts as this replica's from now on, so it must be on the disk. The life before may have ended between its last
-/// write and the sync, or because that sync failed; then the system may take pages for written that are not, and a sync alone
-/// would do nothing. So the last write is repeated.
+/// Rewrites and syncs the last write, which the previous run may not have synced. A sync alone is
+/// not enough: after a failed one, the kernel may mark unwritten pages clean.
 fn make_durable(file: &dyn DiskFile, at: usize, last_write: &[u8]) -> Result<(), LogError> {
     if !last_write.is_empty() {
         file.write_at(&mut [IoSlice::new(last_write)], at as u64)?;

@@ -1,4 +1,4 @@
-//! Everything before an offset, in one file: a head frame, then frames of records.
+//! The snapshot file format: a header frame followed by record frames.
 
 use std::path::Path;
 
@@ -9,10 +9,9 @@ use crate::image::MetadataImage;
 use crate::raft::{Voter, VoterSet};
 use crate::record::MetadataRecord;
 
-/// Records in one frame of a snapshot.
 const RECORDS_PER_FRAME: usize = 10_000;
 
-/// What the records do not say by themselves.
+/// Snapshot state that cannot be derived from the records.
 #[derive(Debug, Serialize, Deserialize)]
 struct Head {
     offset: u64,
@@ -26,7 +25,6 @@ struct Head {
     voters: Option<Vec<Voter>>,
 }
 
-/// A snapshot that was read.
 pub(super) struct Snapshot {
     pub(super) image: MetadataImage,
     pub(super) epoch: i32,

@@ -48,7 +48,7 @@ fn written(dir: &TempDir, topics: u8) -> MetadataImage {
 }
 
 #[test]
-fn what_was_appended_is_there_after_a_restart() {
+fn appends_survive_restart() {
     let dir = TempDir::new().unwrap();
     let image = written(&dir, 3);
     let (log, again, recovery) = open(&dir, u64::MAX);
@@ -57,7 +57,7 @@ fn what_was_appended_is_there_after_a_restart() {
 }
 
 #[test]
-fn several_commands_go_in_one_append() {
+fn batches_commands_in_one_append() {
     let dir = TempDir::new().unwrap();
     let (mut log, image, _) = open(&dir, u64::MAX);
     let (a, b) = (topic(1), topic(2));
@@ -66,9 +66,9 @@ fn several_commands_go_in_one_append() {
     assert_eq!(open(&dir, u64::MAX).1, image);
 }
 
-/// Whatever part of the last append a crash left, the commands before it are there and the last one is gone whole.
+/// The torn command is dropped entirely, and earlier ones are kept.
 #[test]
-fn a_torn_tail_is_cut_at_every_byte() {
+fn truncates_tail_torn_at_any_byte() {
     let dir = TempDir::new().unwrap();
     let two = written(&dir, 2);
     let path = dir.path().join(log_name(0));
@@ -87,7 +87,7 @@ fn a_torn_tail_is_cut_at_every_byte() {
 }
 
 #[test]
-fn a_tail_of_zeros_or_with_a_wrong_checksum_is_cut() {
+fn truncates_zeroed_or_bad_checksum_tail() {
     let dir = TempDir::new().unwrap();
     let two = written(&dir, 2);
     let path = dir.path().join(log_name(0));
@@ -104,7 +104,7 @@ fn a_tail_of_zeros_or_with_a_wrong_checksum_is_cut() {
 }
 
 #[test]
-fn damage_in_the_middle_refuses_to_start() {
+fn open_fails_on_mid_log_corruption() {
     let dir = TempDir::new().unwrap();
     written(&dir, 3);
     let path = dir.path().join(log_name(0));
@@ -157,7 +157,7 @@ fn a_crash_during_compaction_loses_nothing() {
 }
 
 #[test]
-fn a_damaged_snapshot_refuses_to_start() {
+fn open_fails_on_corrupt_snapshot() {
     let dir = TempDir::new().unwrap();
     let image = written(&dir, 2);
     open(&dir, 1).0.compact_if_large(&image).unwrap();
@@ -170,7 +170,7 @@ fn a_damaged_snapshot_refuses_to_start() {
 }
 
 #[test]
-fn a_full_disk_refuses_an_append_and_the_next_one_may_succeed() {
+fn append_is_retriable_after_full_disk() {
     let disk = sim_disk::SimDisk::new(1);
     let open = || {
         let shared: Arc<dyn Disk> = Arc::new(disk.clone());
@@ -189,7 +189,7 @@ fn a_full_disk_refuses_an_append_and_the_next_one_may_succeed() {
 }
 
 #[test]
-fn after_a_failed_sync_nothing_is_appended_any_more() {
+fn failed_sync_poisons_log() {
     let disk = sim_disk::SimDisk::new(1);
     disk.create_dir(Path::new("data")).unwrap();
     let shared: Arc<dyn Disk> = Arc::new(disk.clone());
@@ -239,7 +239,7 @@ fn frames_are_read_from_memory_and_from_disk() {
 }
 
 #[test]
-fn a_log_is_cut_at_a_frame_and_goes_on_from_there() {
+fn appends_after_truncation() {
     let dir = TempDir::new().unwrap();
     let mut log = with_frames(&dir, &[1, 2, 3]);
     assert!(matches!(log.truncate(4), Err(LogError::Truncate { .. })), "within a frame");
@@ -254,7 +254,7 @@ fn a_log_is_cut_at_a_frame_and_goes_on_from_there() {
 }
 
 #[test]
-fn a_snapshot_keeps_frames_for_followers_and_cannot_be_cut() {
+fn snapshot_keeps_frames_for_followers_and_cannot_be_truncated() {
     let dir = TempDir::new().unwrap();
     with_frames(&dir, &[1, 1, 2, 3]);
     let Opened { mut log, mut image, .. } = replica(&dir, 1);
@@ -272,9 +272,9 @@ fn a_snapshot_keeps_frames_for_followers_and_cannot_be_cut() {
     assert_eq!(opened.log.frames(6, 1).unwrap().len(), 1, "before the snapshot, but still there");
 }
 
-/// Whatever a crash leaves of the log before: what the leader's snapshot replaces does not come back.
+/// The replaced log must not reappear after a crash.
 #[test]
-fn an_installed_snapshot_replaces_another_history() {
+fn installed_snapshot_replaces_divergent_log() {
     let leader = TempDir::new().unwrap();
     with_frames(&leader, &[1, 2, 2]);
     let Opened { mut log, mut image, .. } = replica(&leader, 1);

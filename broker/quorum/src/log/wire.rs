@@ -1,13 +1,12 @@
-//! Frames in messages: just as they are on disk, with their checksums.
+//! The wire format of frames, which is the on-disk format including checksums.
 
 use bytes::Bytes;
 
 use super::{Frame, MAX_FRAME_BYTES, frame};
 
-/// The most frames that are read from one message.
+/// Maximum frames per message.
 const MAX_FRAMES: usize = 100_000;
 
-/// Appends a frame to a message.
 pub(crate) fn put(out: &mut Vec<u8>, of: &Frame) {
     // A frame's payload is bounded when it is made, so this cannot fail.
     let put = frame::encode(out, of.first_offset(), of.epoch(), of.payload());
@@ -17,7 +16,7 @@ pub(crate) fn put(out: &mut Vec<u8>, of: &Frame) {
 /// Reads frames up to the end of the message.
 ///
 /// # Errors
-/// What is wrong with the first that is damaged, or of a newer version.
+/// If a frame is corrupt or from a newer version.
 pub(crate) fn get_all(mut bytes: &[u8]) -> Result<Vec<Frame>, String> {
     let mut frames = Vec::new();
     loop {

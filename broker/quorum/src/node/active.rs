@@ -6,28 +6,28 @@ use super::io::{ChangeDone, ChangeVotersError};
 use super::proposal::{Done, Proposal, ProposeError, Waiter};
 use crate::controller::Controller;
 
-/// The most proposals that wait for a new leader's first commit; more are refused.
+/// Maximum proposals queued before a new leader's first commit. More are rejected.
 const MAX_EARLY: usize = 1000;
-/// The most proposals that wait to be committed. A leader that has lost its followers notices in seconds.
+/// Maximum proposals awaiting commit. A leader detects loss of quorum within seconds.
 const MAX_WAITING: usize = 100_000;
 
-/// In place of the offset of a change of the voters that is not in the log yet.
+/// Placeholder offset for a voter change that is not yet appended.
 const NOT_APPENDED: u64 = u64::MAX;
 
-/// The leader's part of a node.
+/// The leader-only state of a node.
 #[derive(Debug, Default)]
 pub(super) struct Active {
-    /// There once the leader's first frame is committed.
+    /// Set once the leader's first frame is committed.
     pub(super) controller: Option<Controller>,
-    /// Proposals from before that.
+    /// Proposals received before the first commit.
     early: Vec<Proposal>,
-    /// Who waits, by the offset that must be committed; offsets never fall.
+    /// Waiters and the offsets they need committed, in ascending order.
     waiting: VecDeque<(u64, Waiter)>,
     changes: Vec<(u64, ChangeDone)>,
 }
 
 impl Active {
-    /// Keeps a proposal until the leader may decide; gives it back when there are too many.
+    /// Queues a proposal until the leader is active, or returns it if the queue is full.
     pub(super) fn keep(&mut self, proposal: Proposal) -> Option<Proposal> {
         if self.early.len() >= MAX_EARLY {
             return Some(proposal);
@@ -40,7 +40,6 @@ impl Active {
         std::mem::take(&mut self.early)
     }
 
-    /// Whether nobody more may wait.
     pub(super) fn is_full(&self) -> bool {
         self.waiting.len() >= MAX_WAITING
     }
@@ -49,12 +48,12 @@ impl Active {
         self.waiting.push_back((offset, waiter));
     }
 
-    /// The leader has a change of the voters before it; one at a time.
+    /// Registers the waiter for the single pending voter change.
     pub(super) fn wait_for_change(&mut self, done: ChangeDone) {
         self.changes.push((NOT_APPENDED, done));
     }
 
-    /// The change is appended and will be committed at an offset, or it is refused.
+    /// Records the voter change's commit offset, or its rejection.
     pub(super) fn change_appended(
         &mut self,
         result: Result<u64, ChangeVotersError>,
@@ -69,7 +68,7 @@ impl Active {
         }
     }
 
-    /// Who waits for no more than `offset`.
+    /// Completes the waiters at or below `offset`.
     pub(super) fn done_up_to(&mut self, offset: u64) -> Vec<Done> {
         let mut done = Vec::new();
         while let Some((_, waiter)) = self.waiting.pop_front_if(|(at, _)| *at <= offset) {
@@ -81,7 +80,7 @@ impl Active {
         done
     }
 
-    /// The leadership is over: nobody that waits will be answered. `result` is what they are told.
+    /// Fails all waiters with `result` when leadership ends.
     pub(super) fn end(
         &mut self,
         result: &Result<(), ProposeError>,

@@ -1,4 +1,4 @@
-//! Decisions of the controller go into the log.
+//! Appends controller decisions to the log.
 
 use std::sync::Arc;
 
@@ -6,13 +6,13 @@ use crate::controller::Controller;
 use crate::raft::Raft;
 use crate::record::MetadataRecord;
 
-/// The most changes of partitions in one frame, whose size is limited: some megabytes.
+/// Maximum partition changes per frame, which keeps a frame to a few megabytes.
 const MAX_CHANGES: usize = 20_000;
 
-/// Appends a decision to the leader's log, and has the controller go on from there. Returns the offset behind it.
+/// Appends a decision, advances the controller and returns the end offset.
 ///
 /// # Errors
-/// Why it is not in the log as a whole. The controller has seen what is.
+/// If it was not fully appended. The controller reflects the appended part.
 pub(super) fn append(
     raft: &mut Raft,
     controller: &mut Controller,
@@ -27,9 +27,9 @@ pub(super) fn append(
     Ok(end)
 }
 
-/// A decision is one frame, and is committed as a whole. Only where a broker comes or goes that has very many partitions, or a config
-/// changes them, they change in several frames. A leadership may end between two of these: what the decision says besides, as that the
-/// broker is fenced, is in the last one, so the next controller finds that it is still to be done.
+/// Splits a decision into frames. There is normally one, unless a broker or config change affects
+/// very many partitions. Leadership may end between frames, so other records, such as the fencing,
+/// go last and the next controller redoes the work.
 fn frames(decision: Vec<MetadataRecord>) -> Vec<Vec<MetadataRecord>> {
     let is_change = |record: &MetadataRecord| matches!(record, MetadataRecord::PartitionChange(_));
     if decision.iter().filter(|record| is_change(record)).count() <= MAX_CHANGES {

@@ -1,50 +1,51 @@
-//! [`NodeConfig`], [`Founding`], [`Limits`].
+//! Node configuration: [`NodeConfig`], [`Founding`] and [`Limits`].
 
 use protocol::Uuid;
 
 use crate::controller::ControllerSettings;
 use crate::raft::{MAX_FETCH_BYTES, Timing, Voter};
 
-/// What a node is in the quorum.
+/// Configuration of a quorum node.
 #[derive(Debug, Clone)]
 pub struct NodeConfig {
-    /// This node, from 0.
+    /// The node id, at least 0.
     pub node_id: i32,
-    /// This node's data folder (`directory.id` in `meta.properties`); never zero.
+    /// The `directory.id` from `meta.properties`. Never zero.
     pub directory_id: Uuid,
-    /// The cluster; messages of another one are refused.
+    /// The cluster id. Messages from other clusters are rejected.
     pub cluster_id: String,
-    /// The voters while the log names none (`controller.quorum.voters`). All nodes must be given the same.
+    /// The voters until the log names some (`controller.quorum.voters`). Must match on all nodes.
     pub initial_voters: Vec<Voter>,
-    /// Whether this node may vote and lead when it is in the set of voters; `false` is an observer for ever.
+    /// Whether the node may vote and lead when in the voter set. If `false`, it is always an
+    /// observer.
     pub is_voter: bool,
-    /// How long to wait for what.
+    /// Timeouts and intervals.
     pub timing: Timing,
-    /// For the controller that runs while this node leads.
+    /// Settings of the controller that runs while this node leads.
     pub controller: ControllerSettings,
-    /// Spreads election timeouts: must differ between nodes.
+    /// Seed for election timeout jitter. Must differ between nodes.
     pub seed: u64,
 }
 
-/// Whether a replica whose log is empty may begin the metadata of a new cluster.
+/// Whether a replica with an empty log may bootstrap a new cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Founding {
-    /// It may: while the log names no voters, [`NodeConfig::initial_voters`] vote.
+    /// [`NodeConfig::initial_voters`] vote until the log names voters.
     #[default]
     Allowed,
-    /// It joins: while the log names no voters there are none, so it neither votes for itself nor leads, and asks
-    /// [`NodeConfig::initial_voters`] for the leader. The folder remembers it.
+    /// The replica only joins. Until the log names voters it does not campaign, and asks
+    /// [`NodeConfig::initial_voters`] for the leader. This choice is persisted.
     Forbidden,
 }
 
-/// Sizes that a simulation makes small.
+/// Size limits, which simulations reduce.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
     /// A log of fewer bytes is never compacted.
     pub compact_from_bytes: u64,
-    /// Bytes of frames before a snapshot that stay in the log, so that followers that are a little behind need no snapshot.
+    /// Bytes of log kept before a snapshot, so slightly lagging followers need no snapshot.
     pub keep_bytes: u64,
-    /// The most bytes of frames in one fetch (one frame is always sent).
+    /// Maximum bytes per fetch. At least one frame is always sent.
     pub max_fetch_bytes: usize,
 }
 

@@ -1,4 +1,4 @@
-//! A replica's folder before it is opened: whether there is a replica in it, and how one begins.
+//! Inspects and creates the metadata directory.
 
 use std::path::Path;
 
@@ -8,18 +8,17 @@ use super::OpenError;
 use super::state_file::{self, SavedState};
 use crate::log;
 
-/// What is in a metadata folder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Contents {
     /// Neither a log nor a state.
     Nothing,
-    /// A replica that was never opened: a state that has promised nothing, and no log.
+    /// A replica that was never opened, with an initial state and no log.
     New,
     /// A replica that was opened.
     Replica,
 }
 
-/// Looks without changing anything.
+/// Inspects the directory without modifying it.
 pub(crate) fn look(disk: &dyn Disk, dir: &Path) -> Result<Contents, DiskError> {
     if has_log(disk, dir)? {
         return Ok(Contents::Replica);
@@ -41,7 +40,7 @@ pub(super) fn has_log(disk: &dyn Disk, dir: &Path) -> Result<bool, DiskError> {
     }
 }
 
-/// Makes the folder of a new replica, durably. After a crash it is there with its state, or not at all.
+/// Creates the directory and its initial state, atomically and durably.
 pub(crate) fn create(disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
     let unfinished = dir.with_extension("new");
     disk.remove_dir(&unfinished)?;

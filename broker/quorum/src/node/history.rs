@@ -1,32 +1,32 @@
-//! Whether another node's log has the same history as this one's: [`LeaderCheck`], [`is_contradicted`].
+//! Detection of forked log histories: [`LeaderCheck`] and [`is_contradicted`].
 //!
-//! The engine compares logs by offset and epoch, which is right as long as an epoch has one leader. It is not when a second
-//! metadata log was begun under the same cluster id: by the only first voter, started with an empty disk. Its epochs and
-//! offsets count from the beginning again, and may name other records than here.
+//! The engine compares logs by offset and epoch, which assumes one leader per epoch. That fails if
+//! a sole initial voter restarts with an empty disk and bootstraps a second log under the same
+//! cluster id, reusing epochs and offsets for different records.
 //!
-//! So a follower compares its newest records with those of each new leader, by a fetch that begins a little before its end;
-//! every version answers it. And a replica that has begun a log by itself stops when another node turns out to know more of
-//! this cluster than it could have told.
+//! A follower therefore compares its latest records with each new leader's, using an overlapping
+//! fetch that every version supports. A replica that bootstrapped alone stops if another node has
+//! metadata that cannot have come from it.
 
 use super::NodeError;
 use crate::log::{Frame, MetadataLog};
 use crate::raft::{Answer, Call, Fetched, Request, Response};
 
-/// So many of the newest frames are compared. Among so many are some with random ids (of topics, of folders, of lives of
-/// brokers), which no two histories share.
+/// Number of recent frames to compare. Enough to include random topic, directory or incarnation
+/// ids, which differ between histories.
 const COMPARED_FRAMES: usize = 16;
 
-/// The comparison with the leader that this node follows.
+/// The history check against the current leader.
 #[derive(Debug, Default)]
 pub(super) struct LeaderCheck {
-    /// The leader (node id, epoch) whose log has this node's history.
+    /// The verified leader's node id and epoch.
     same: Option<(i32, i32)>,
-    /// The fetch that waits for the comparison: its id, to whom it goes, and what it says.
+    /// The id, destination and request of the fetch deferred by the check.
     held_back: Option<(u64, i32, Request)>,
 }
 
 impl LeaderCheck {
-    /// Puts the comparison in place of the first fetch from a new leader; other requests pass.
+    /// Replaces the first fetch from a new leader with the check. Other requests are unchanged.
     pub(super) fn before(
         &mut self,
         (to, id): (i32, u64),
@@ -39,23 +39,23 @@ impl LeaderCheck {
             return request;
         }
         let Some((offset, last_epoch)) = beginning(log) else { return request };
-        // Nothing to wait for: the leader answers at once.
+        // Ask for an immediate response.
         let call = Call::Fetch { offset, last_epoch, max_bytes, max_wait_ms: 0, high_watermark: 0 };
         let question = Request { call, ..request.clone() };
         self.held_back = Some((id, to, request));
         question
     }
 
-    /// Forgets the leader: it is not heard of at the moment, and may come back with another log under the same epoch.
+    /// Resets the check, since an unreachable leader may return with another log in the same epoch.
     pub(super) fn forget(&mut self) {
         *self = Self::default();
     }
 
-    /// Takes the answer to a comparison, and gives the fetch that has waited for it; `None`: it answers something else, or
-    /// says nothing about the log.
+    /// Handles the check's response and returns the deferred fetch. Returns `None` if the response
+    /// is unrelated or inconclusive.
     ///
     /// # Errors
-    /// The leader has other records of the same offset and epoch.
+    /// If the leader has different records at the same offset and epoch.
     pub(super) fn after(
         &mut self,
         from: i32,
@@ -79,14 +79,14 @@ impl LeaderCheck {
     }
 }
 
-/// Where the comparison begins: an offset, and the epoch of the frame before it.
+/// Returns the comparison's start offset and the epoch of the preceding frame.
 fn beginning(log: &MetadataLog) -> Option<(u64, i32)> {
     let skipped = log.marks().len().saturating_sub(COMPARED_FRAMES);
     let offset = log.marks().nth(skipped)?.first_offset;
     Some((offset, log.epoch_before(offset)?))
 }
 
-/// Logs may part where neither knows what is committed; but then the epochs differ.
+/// Compares frames. Uncommitted tails may diverge, but only with different epochs.
 fn compare(theirs: &[Frame], leader: i32, log: &MetadataLog) -> Result<(), NodeError> {
     for frame in theirs {
         let offset = frame.first_offset();
@@ -99,8 +99,8 @@ fn compare(theirs: &[Frame], leader: i32, log: &MetadataLog) -> Result<(), NodeE
     Ok(())
 }
 
-/// Whether a request proves that its sender has metadata of this cluster which does not come from here. That cannot be while this
-/// replica is the only one that has ever voted.
+/// Returns whether the request proves that its sender has metadata from another source, which is
+/// impossible if this replica has been the only voter.
 pub(super) fn is_contradicted(request: &Request, own_epoch: i32, log: &MetadataLog) -> bool {
     match request.call {
         Call::Vote { end_offset, .. } if is_mistaken(request) => end_offset > log.next_offset(),
@@ -112,8 +112,8 @@ pub(super) fn is_contradicted(request: &Request, own_epoch: i32, log: &MetadataL
     }
 }
 
-/// A candidate that does not count this replica as a voter may have begun a log of its own by mistake. That must not stop the
-/// cluster that it was to join: of the two the shorter log gives way.
+/// Detects a candidate that does not know this replica as a voter and may have bootstrapped by
+/// mistake. It must not stop the real cluster, so the shorter log yields.
 fn is_mistaken(candidate: &Request) -> bool {
     candidate.to_directory.is_zero()
 }
@@ -122,7 +122,7 @@ fn knows_newer_epoch(request: &Request, own_epoch: i32) -> bool {
     request.epoch > own_epoch
 }
 
-/// Whether a log that ends at this offset, after a frame of this epoch, has records that are not in ours.
+/// Returns whether a log ending at this offset and epoch has records that ours lacks.
 fn has_records_beside(log: &MetadataLog, end_offset: u64, last_epoch: i32) -> bool {
     end_offset > 0 && log.epoch_before(end_offset) != Some(last_epoch)
 }

@@ -7,7 +7,7 @@ use crate::image::{ApplyError, CredentialsImage, MetadataImage};
 use crate::log::Frame;
 use crate::record::MetadataRecord;
 
-/// The committed image and what may come to be in it.
+/// The committed image and the uncommitted frames.
 #[derive(Debug)]
 pub(super) struct Images {
     committed: Arc<MetadataImage>,
@@ -23,7 +23,7 @@ impl Images {
         &self.committed
     }
 
-    /// Where brokers are, as far as is written here, committed or not.
+    /// Returns broker addresses, including uncommitted ones.
     pub(super) fn addresses(&self) -> BTreeMap<i32, (String, u16)> {
         let known = self.committed.brokers();
         let mut addresses: BTreeMap<i32, (String, u16)> =
@@ -36,7 +36,7 @@ impl Images {
         addresses
     }
 
-    /// The credentials as far as is written here, committed or not, and the offset at which that ends.
+    /// Returns credentials, including uncommitted ones, and the log end offset.
     pub(super) fn credentials(&self) -> (CredentialsImage, u64) {
         let mut credentials = CredentialsImage::clone(self.committed.credentials());
         for record in self.tail() {
@@ -67,11 +67,11 @@ impl Images {
         self.committed = Arc::new(committed);
     }
 
-    /// Everything before `offset` is committed. `newest`, when it is the image at just that offset, saves applying the
-    /// frames again. Whether the committed image has changed.
+    /// Commits up to `offset`, reusing `newest` if it is at exactly that offset. Returns whether
+    /// the committed image changed.
     ///
     /// # Errors
-    /// Records contradict the image; with the offset of their frame.
+    /// If records contradict the image. The error includes the frame's offset.
     pub(super) fn commit(
         &mut self,
         offset: u64,

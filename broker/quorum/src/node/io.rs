@@ -1,4 +1,4 @@
-//! What goes into a node and what comes out: [`Input`], [`Output`].
+//! A node's [`Input`] and [`Output`].
 
 use std::sync::Arc;
 
@@ -8,53 +8,51 @@ use super::proposal::{Done, Proposal, Waiter};
 use crate::image::MetadataImage;
 use crate::raft::{NoAnswer, Request, Response, Voter};
 
-/// What happens to a node.
+/// An event for a node.
 #[derive(Debug)]
 pub enum Input {
-    /// Time has passed: due at the latest at [`super::QuorumNode::deadline_ms`].
+    /// A clock tick, due by [`super::QuorumNode::deadline_ms`].
     Tick,
-    /// Another node asks; the answer comes as [`Output::Response`] with the same `id`, perhaps much later, perhaps never.
+    /// A peer's request. Its [`Output::Response`] has the same `id` and may be delayed or never
+    /// sent.
     Request {
-        /// Who asks.
+        /// The sender.
         from: i32,
-        /// Names the request among those of `from` that are not answered yet; the caller chooses.
+        /// A caller-chosen id, unique among the sender's pending requests.
         id: u64,
-        /// What it asks.
         request: Request,
     },
-    /// The answer to an [`Output::Request`].
+    /// The response to an [`Output::Request`].
     Response {
-        /// Who answers.
+        /// The responder.
         from: i32,
-        /// The request's.
+        /// The request id.
         id: u64,
-        /// What it answers.
         response: Response,
     },
-    /// An [`Output::Request`] will not be answered. (One that nothing is heard of is given up by itself.)
+    /// An [`Output::Request`] failed. Unanswered requests also time out automatically.
     RequestFailed {
-        /// Whom it was for.
+        /// The destination.
         to: i32,
-        /// The request's.
+        /// The request id.
         id: u64,
-        /// Why not.
         why: NoAnswer,
     },
     /// A command for the active controller.
     Propose(Proposal),
-    /// One voter joins or leaves (KIP-853); only the leader does it.
+    /// Adds or removes one voter (KIP-853). Only the leader accepts this.
     ChangeVoters {
-        /// What changes.
         change: VoterChange,
-        /// Told when the change is committed, or why it is not.
+        /// Called when the change commits or fails.
         done: ChangeDone,
     },
-    /// The leader hands over to this voter as soon as it has caught up; does nothing on another node.
+    /// Transfers leadership to a voter once it has caught up. Ignored by non-leaders.
     Transfer {
         /// A voter other than this node.
         to: i32,
     },
-    /// The leader hands over to the voter that is furthest; does nothing on another node. For a graceful stop.
+    /// Transfers leadership to the most up-to-date voter, for graceful shutdown. Ignored by
+    /// non-leaders.
     Resign,
 }
 
@@ -63,23 +61,21 @@ pub enum Input {
 pub enum VoterChange {
     /// AddRaftVoter: an observer that has caught up becomes a voter.
     Add(Voter),
-    /// RemoveRaftVoter: with the directory id that the set has.
+    /// RemoveRaftVoter: the directory id must match the voter set.
     Remove(Voter),
 }
 
-/// Why the voters stay as they are.
+/// An error changing the voter set.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ChangeVotersError {
-    /// This node does not lead.
     #[error("not the leader of the metadata quorum")]
     NotLeader {
-        /// Who does, when it is known.
+        /// The leader, if known.
         leader: Option<i32>,
     },
-    /// The change before is not committed yet, or the leader has not committed anything in its epoch.
+    /// The previous change is uncommitted, or the leader has not committed in its epoch.
     #[error("another voter change or an election is in progress")]
     Busy,
-    /// A voter with this node id is in the set.
     #[error("voter {0} is in the set already; remove it first")]
     Duplicate(i32),
     /// No such voter, or with another directory id.
@@ -88,41 +84,41 @@ pub enum ChangeVotersError {
     /// The node does not fetch, or is too far behind.
     #[error("node {0} has not caught up with the leader")]
     NotCaughtUp(i32),
-    /// The new set would have a voter whose disk is not known yet. No change is refused for that any more: such a voter
-    /// counts as absent, and [`ChangeVotersError::NoMajority`] says when too few others are there.
+    /// A voter's directory id is unknown. No longer returned: such a voter counts as absent, which
+    /// may cause [`ChangeVotersError::NoMajority`].
     #[error("voter {0} has not fetched yet, so its directory id is not known")]
     UnknownDirectory(i32),
-    /// The node is no controller: as a voter it would always be missing.
+    /// The node is not a controller and would never vote.
     #[error("node {0} cannot be a voter; start it with `controller` in process.roles first")]
     NeverVotes(i32),
-    /// Too few voters of the new set keep up: it could commit nothing, not even itself.
+    /// Too few voters in the new set are caught up to commit the change.
     #[error(
         "{live} caught-up voters would remain, but the quorum needs {needed}; repair the others first"
     )]
     NoMajority {
-        /// How many keep up.
+        /// Number of caught-up voters.
         live: usize,
-        /// How many are a majority.
+        /// The size of a majority.
         needed: usize,
     },
     /// The set would be empty or too large.
     #[error("a quorum has 1 to {} voters", crate::raft::MAX_VOTERS)]
     Size,
-    /// The leadership ended before the change was committed: it may come to be, or not.
+    /// Leadership ended before the commit. The outcome is unknown.
     #[error("the leadership ended before the change was committed")]
     Lost,
 }
 
-/// Who is told of a [`VoterChange`].
+/// The completion callback of a [`VoterChange`].
 pub struct ChangeDone(Box<dyn FnOnce(Result<(), ChangeVotersError>) + Send>);
 
 impl ChangeDone {
-    /// Calls `on_done` just once, on the node's thread: it must not block.
+    /// Wraps `on_done`, which is called once on the node's thread and must not block.
     pub fn new(on_done: impl FnOnce(Result<(), ChangeVotersError>) + Send + 'static) -> Self {
         Self(Box::new(on_done))
     }
 
-    /// To be told with the batch's other results.
+    /// Defers the callback to the end of the batch.
     pub(super) fn later(self, result: Result<(), ChangeVotersError>) -> Done {
         Waiter::new(move |_| self.call(result)).done(Ok(()))
     }
@@ -138,32 +134,30 @@ impl std::fmt::Debug for ChangeDone {
     }
 }
 
-/// What a node wants done, in this order.
+/// An action requested by a node. Outputs must be executed in order.
 #[derive(Debug)]
 pub enum Output {
-    /// To be sent.
+    /// Send a request.
     Request {
-        /// To whom.
+        /// The destination.
         to: i32,
-        /// For the answer: unique among this node's requests.
+        /// The correlation id, unique among this node's requests.
         id: u64,
-        /// What.
         request: Request,
     },
-    /// To be sent back.
+    /// Send a response.
     Response {
-        /// To whom.
+        /// The destination.
         to: i32,
         /// As in [`Input::Request`].
         id: u64,
-        /// What.
         response: Response,
     },
     /// A newer committed image.
     Published(Arc<MetadataImage>),
     /// A proposal's result, to be called (or dropped) after the image before it is published.
     Done(Done),
-    /// Another leader, or none.
+    /// The leader changed or is unknown.
     LeaderChanged {
         /// Node id.
         leader: Option<i32>,

@@ -1,15 +1,16 @@
 //! [`QuorumNode`]: a replica of the metadata, from messages to the committed image.
 //!
-//! Joins the Raft engine, the log on its [`Disk`], the committed image and (on the leader) the [`Controller`]. Synchronous,
-//! on one thread, without a clock and sockets: whoever owns it feeds [`Input`]s and does what the [`Output`]s say.
+//! Combines the Raft engine, the log on its [`Disk`], the committed image and, on the leader, the
+//! [`Controller`]. It is synchronous and has no clock or sockets: the owner supplies [`Input`]s and
+//! executes [`Output`]s.
 //!
 //! # Invariants
-//! - Nothing leaves the node before what it rests on is durable: epoch and vote first, then the log (one sync a batch),
-//!   then the outputs.
-//! - A proposal is answered only when everything that its decision rests on is committed, and after the image with it is
-//!   published. (A decision that changes nothing is answered when the image that it saw is committed; like Kafka's, it may
-//!   come from a leader that has been replaced a moment ago and does not know yet.)
-//! - At the end of a leadership whoever waits is told [`ProposeError::Lost`].
+//! - Outputs are released only after the state they depend on is durable: first epoch and vote,
+//!   then the log, with one sync per batch.
+//! - A proposal completes only after everything it depends on is committed and published. A no-op
+//!   completes once the image it read is committed and, as in Kafka, may come from a leader that
+//!   was just deposed.
+//! - Pending proposals fail with [`ProposeError::Lost`] when leadership ends.
 
 mod active;
 mod append;
@@ -54,13 +55,11 @@ use crate::image::{CredentialsImage, MetadataImage};
 use crate::log::{LogError, MetadataLog};
 use crate::raft::{Answer, Effect, Fetched, Raft, Request, Response, VoterSet};
 
-/// The node cannot go on: it must be dropped, and opened again once the cause is gone.
+/// A fatal error. Drop the node and reopen it once the cause is fixed.
 #[derive(Debug, Error)]
 pub enum NodeError {
-    /// The log is damaged or the disk refuses.
     #[error(transparent)]
     Log(#[from] LogError),
-    /// The disk refuses.
     #[error("quorum state: {0}")]
     Disk(#[from] DiskError),
     /// The leader's log contradicts what was committed here.
@@ -69,9 +68,9 @@ pub enum NodeError {
          committed: {SECOND_LOG}"
     )]
     Diverged {
-        /// Where the leader's log and this one part.
+        /// The offset at which the logs diverge.
         end_offset: u64,
-        /// What is committed here.
+        /// The local committed offset.
         committed: u64,
     },
     /// The leader's log has the same offsets and epochs, but other records.
@@ -80,25 +79,23 @@ pub enum NodeError {
          {SECOND_LOG}"
     )]
     OtherHistory {
-        /// The leader.
         leader: i32,
         /// Offset of the first frame that differs.
         offset: u64,
-        /// Its epoch.
         epoch: i32,
     },
-    /// This replica has begun a metadata log for a cluster that has one.
+    /// This replica bootstrapped a second metadata log for an existing cluster.
     #[error(
         "node {node} has metadata of this cluster that this node has never seen, although this \
          node created the metadata log: {SECOND_LOG}"
     )]
     SecondLog {
-        /// Who has it.
+        /// The node that has the original log.
         node: i32,
     },
 }
 
-/// What has happened when logs contradict each other, and what to do.
+/// The explanation and recovery advice for conflicting logs.
 const SECOND_LOG: &str = "a voter lost its disk or was restored from an older one, and continued (or began a second log) \
  without detecting the loss. Nothing has been truncated. Find out which nodes have the correct \
  metadata, and rejoin the others: stop each, give it an empty data directory (or remove both \
@@ -120,9 +117,9 @@ pub struct QuorumNode {
     folder_version: FolderVersion,
     saved: SavedState,
     keep_bytes: u64,
-    /// What waits for the end of the batch.
+    /// Outputs deferred to the end of the batch.
     outputs: Vec<Output>,
-    /// Results of what is committed or refused in this batch.
+    /// Proposals committed or rejected in this batch.
     done: Vec<Done>,
     published: bool,
     #[cfg(feature = "planted")]
@@ -134,37 +131,38 @@ pub struct QuorumNode {
 }
 
 impl QuorumNode {
-    /// Where brokers are, as far as is written in this node's log. What is not committed may come to nothing, but to find
-    /// the others after a restart it is better than nothing: the first voters may all be gone.
+    /// Returns broker addresses from the local log. Uncommitted ones are included to help find
+    /// peers after a restart, when all initial voters may be gone.
     pub fn addresses(&self) -> BTreeMap<i32, (String, u16)> {
         self.images.addresses()
     }
 
-    /// Users' credentials as far as is written in this node's log, and the offset at which that ends. After a restart only the
-    /// snapshot is known to be committed, and nodes must log in to each other before they learn more.
+    /// Returns credentials from the local log, and its end offset. Uncommitted ones are included
+    /// because, after a restart, nodes must authenticate before they learn what is committed beyond
+    /// the snapshot.
     pub fn credentials(&self) -> (CredentialsImage, u64) {
         self.images.credentials()
     }
 
-    /// More nodes of the cluster, which may know who leads: asked while no leader is known.
+    /// Adds nodes to query while the leader is unknown.
     pub fn add_contacts(&mut self, ids: impl IntoIterator<Item = i32>) {
         self.raft.add_contacts(ids);
     }
 
-    /// Makes a known mistake from here on.
+    /// Injects a Raft bug.
     #[cfg(feature = "planted")]
     pub fn plant(&mut self, planted: crate::raft::Planted) {
         self.raft.plant(planted);
         self.planted = Some(planted);
     }
 
-    /// Makes a known mistake whenever its controller is active.
+    /// Injects a controller bug.
     #[cfg(feature = "planted")]
     pub fn plant_controller(&mut self, planted: crate::controller::Planted) {
         self.controller_planted = Some(planted);
     }
 
-    /// Takes one input. See [`QuorumNode::handle_all`].
+    /// Handles one input. See [`QuorumNode::handle_all`].
     ///
     /// # Errors
     /// As [`QuorumNode::handle_all`].
@@ -177,11 +175,12 @@ impl QuorumNode {
         self.handle_all(now_ms, vec![input], entropy)
     }
 
-    /// Takes inputs that came together; they share one sync of the disk. `now_ms` is any clock that does not run
-    /// backwards (one that does is taken for standing still).
+    /// Handles a batch of inputs with one disk sync. `now_ms` should be monotonic. Backward jumps
+    /// are ignored.
     ///
     /// # Errors
-    /// The disk failed, or the log contradicts the leader's: the node must be dropped. Who waits has been told.
+    /// If the disk failed or the log contradicts the leader's. Waiters are notified, and the node
+    /// must be dropped.
     pub fn handle_all(
         &mut self,
         now_ms: u64,
@@ -205,7 +204,7 @@ impl QuorumNode {
         entropy: &mut dyn Entropy,
     ) -> Result<Vec<Output>, NodeError> {
         if self.raft.leader().is_none() {
-            // Who votes alone leads before it is asked for anything.
+            // A sole voter becomes leader before it handles any input.
             self.raft.tick(now_ms);
             self.do_effects(now_ms, entropy)?;
         }
@@ -213,11 +212,11 @@ impl QuorumNode {
             self.feed(now_ms, input, entropy)?;
             self.do_effects(now_ms, entropy)?;
         }
-        // Timeouts only now: what came while the disk was slow has come in time. Due or not, looking is cheap; and a caller
-        // that only feeds messages cannot forget it.
+        // Check timeouts last, so that messages delayed by a slow disk count as timely. Ticking
+        // always is cheap, and callers cannot forget it.
         self.raft.tick(now_ms);
         self.do_effects(now_ms, entropy)?;
-        // What is persisted may be committed, and what is committed may lead to more frames (a voter's directory id).
+        // Persisting may commit, and a commit may append more frames (a voter's directory id).
         while self.make_durable()? || !self.raft.is_durable() {
             self.raft.persisted(now_ms);
             self.acknowledge_early();
@@ -266,7 +265,7 @@ impl QuorumNode {
         Ok(())
     }
 
-    /// A replica that has begun its cluster's log must not lead a node that has more of it.
+    /// Checks that a replica that bootstrapped the log does not lead a node with more metadata.
     fn check_history(&self, request: &Request) -> Result<(), NodeError> {
         let ours = request.cluster_id == self.cluster_id && request.from.id != self.raft.me().id;
         if ours
@@ -279,8 +278,8 @@ impl QuorumNode {
         Ok(())
     }
 
-    /// A replica that has begun its cluster's log and never had other voters must not follow anybody: either log is a second
-    /// one, and the leader would stop at this node's first fetch.
+    /// Checks that a replica that bootstrapped and was always the sole voter does not follow. One
+    /// of the logs would be a fork, and its first fetch would stop the leader.
     fn check_leader(&self, leader: i32) -> Result<(), NodeError> {
         let me = self.raft.me();
         if leader != me.id && self.has_whole_log() && self.raft.voters().names_only(me) {
@@ -306,7 +305,8 @@ impl QuorumNode {
         let Some(controller) = self.active.controller.as_mut().filter(|_| self.raft.is_active())
         else {
             let refused = if leads { self.active.keep(proposal) } else { Some(proposal) };
-            // A leader that cannot serve yet, or hands over, is no leader to ask again at once.
+            // Do not redirect to this node while it is not yet active or is transferring
+            // leadership.
             let leader = leader.filter(|_| !leads);
             let error = ProposeError::NotLeader { leader };
             self.done.extend(refused.map(|proposal| proposal.refuse(error)));
@@ -421,7 +421,7 @@ impl QuorumNode {
         Ok(())
     }
 
-    /// The engine knows since its start what is committed; the folder may know more from before.
+    /// Checks a truncation against the persisted committed offset, which may exceed the engine's.
     fn check_cut(&self, offset: u64) -> Result<(), NodeError> {
         let committed = self.saved.committed;
         if offset < committed {
@@ -438,7 +438,7 @@ impl QuorumNode {
         Err(ProposeError::Lost)
     }
 
-    /// The engine's own frames (voters) go past the controller; its image must count them all the same.
+    /// Applies Raft control frames, which bypass the controller but advance its offset.
     fn advance_controller(&mut self, frame: &crate::log::Frame) {
         if let Some(controller) = &mut self.active.controller
             && controller.image().offset() == frame.first_offset()
@@ -484,7 +484,7 @@ impl QuorumNode {
         }
     }
 
-    /// Writes epoch and vote, then the log. Whether the log had anything new.
+    /// Persists epoch and vote, then the log. Returns whether there were new frames.
     fn make_durable(&mut self) -> Result<bool, NodeError> {
         self.save_state()?;
         Ok(self.log.flush()?)
@@ -495,7 +495,7 @@ impl QuorumNode {
         let mut state = self.raft.hard_state();
         #[cfg(feature = "planted")]
         if self.planted == Some(crate::raft::Planted::VoteNotDurable) {
-            // What the log says by itself, and no more.
+            // Keep only the state that the log implies.
             state = crate::raft::HardState { epoch: self.log.last_epoch(), voted_for: None };
         }
         if state != self.saved.hard {
@@ -526,7 +526,7 @@ impl QuorumNode {
         Ok(())
     }
 
-    /// The image first, then who waits for it, then the others.
+    /// Returns the image first, then completions, then other outputs.
     fn take_outputs(&mut self) -> Vec<Output> {
         let mut outputs = Vec::with_capacity(self.outputs.len() + self.done.len() + 1);
         if std::mem::take(&mut self.published) {
@@ -537,47 +537,48 @@ impl QuorumNode {
         outputs
     }
 
-    /// When to hand in [`Input::Tick`] at the latest.
+    /// Returns the deadline for the next [`Input::Tick`].
     pub fn deadline_ms(&self) -> u64 {
         self.raft.deadline()
     }
 
-    /// The newest image that is known to be committed.
+    /// Returns the latest image known to be committed.
     pub fn image(&self) -> &Arc<MetadataImage> {
         self.images.committed()
     }
 
-    /// The leader's node id and its epoch.
+    /// Returns the leader's node id and epoch.
     pub fn leader(&self) -> Option<(i32, i32)> {
         self.raft.leader().map(|leader| (leader, self.raft.epoch()))
     }
 
-    /// The newest epoch that this node knows of.
+    /// Returns the latest known epoch.
     pub fn epoch(&self) -> i32 {
         self.raft.epoch()
     }
 
-    /// Whether this node is the active controller: leads, has committed in its epoch, and is not handing over.
+    /// Returns whether this node leads, has committed in its epoch and is not transferring
+    /// leadership.
     pub fn is_active(&self) -> bool {
         self.raft.is_active()
     }
 
-    /// The voters of the newest record, committed or not.
+    /// Returns the latest voter set, which may be uncommitted.
     pub fn voters(&self) -> &VoterSet {
         self.raft.voters().current()
     }
 
-    /// The voters of the newest committed record; `None` while no record names any.
+    /// Returns the latest committed voter set, if any.
     pub fn committed_voters(&self) -> Option<&VoterSet> {
         self.raft.voters().before(self.raft.high_watermark())
     }
 
-    /// The log, for checks.
+    /// Returns the log for inspection.
     pub fn log(&self) -> &MetadataLog {
         &self.log
     }
 
-    /// For DescribeQuorum.
+    /// Returns the status for DescribeQuorum.
     pub fn status(&self) -> QuorumStatus {
         status::of(&self.raft)
     }

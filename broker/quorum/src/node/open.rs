@@ -1,4 +1,4 @@
-//! Opening a replica: what its folder must hold, and who votes while its log names nobody.
+//! Opens a replica: validates its directory and selects the initial voters.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -21,45 +21,32 @@ use crate::record::MetadataRecord;
 /// The node cannot be opened.
 #[derive(Debug, Error)]
 pub enum OpenError {
-    /// The log is damaged or the disk refuses.
     #[error(transparent)]
     Log(#[from] LogError),
-    /// The disk refuses.
     #[error("quorum state: {0}")]
     Disk(#[from] DiskError),
-    /// The quorum's state is damaged: a vote might be given twice by going on.
+    /// The quorum state is corrupt. Continuing could cause a double vote.
     #[error("{path} is damaged: {why}; {JOIN_ANEW}")]
-    State {
-        /// The file.
-        path: String,
-        /// What is wrong.
-        why: String,
-    },
-    /// Files of the replica are gone, or older ones were put in their place: the other nodes count on what was in them.
+    State { path: String, why: String },
+    /// Files that other nodes rely on are missing or were replaced by older copies.
     #[error("{} is incomplete: {missing}; {JOIN_ANEW}", dir.display())]
-    NotWhole {
-        /// The folder.
-        dir: PathBuf,
-        /// What is not there.
-        missing: String,
-    },
+    NotWhole { dir: PathBuf, missing: String },
 }
 
 impl QuorumNode {
-    /// Whether a replica was opened in this folder before. Then the folder says whether it may begin a cluster, and nobody
-    /// need find out.
+    /// Returns whether a replica was opened in `dir` before, which fixes whether it may bootstrap.
     ///
     /// # Errors
-    /// The disk refuses.
+    /// If a disk operation fails.
     pub fn was_opened(disk: &dyn Disk, dir: &Path) -> Result<bool, DiskError> {
         folder::has_log(disk, dir)
     }
 
-    /// Opens the replica in a folder (`__cluster_metadata`; made when missing). Nothing is sent before the first
-    /// [`QuorumNode::handle`], which is due at once.
+    /// Opens or creates the replica in its `__cluster_metadata` directory. Nothing is sent before
+    /// the first [`QuorumNode::handle`], which is due immediately.
     ///
     /// # Errors
-    /// The log or the quorum's state is damaged, or the disk refuses.
+    /// If the log or quorum state is corrupt, or a disk operation fails.
     pub fn open(
         config: NodeConfig,
         schema: Arc<dyn ConfigSchema>,
@@ -70,7 +57,7 @@ impl QuorumNode {
         Self::open_as(Founding::Allowed, config, schema, disk, dir, now_ms, Limits::default())
     }
 
-    /// As [`QuorumNode::open_with`], for a replica that may begin a new cluster or must not.
+    /// Like [`QuorumNode::open_with`], specifying whether the replica may bootstrap a cluster.
     ///
     /// # Errors
     /// As [`QuorumNode::open`].
@@ -86,12 +73,12 @@ impl QuorumNode {
         let had_log = folder::has_log(&*disk, dir)?;
         let mut found = state_file::read(&*disk, dir)?;
         if !had_log && found.is_some_and(|state| state.hard.epoch > 0) {
-            // The log is there before any epoch is.
+            // The log is always created before an epoch is persisted.
             let missing = "the metadata log is missing".to_owned();
             return Err(OpenError::NotWhole { dir: dir.to_owned(), missing });
         }
         if !had_log && founding == Founding::Forbidden {
-            // Whoever finds a log takes this for decided, so it is written first.
+            // Persist this first, because an existing log means that the choice is final.
             let joins = SavedState { join_only: true, ..found.unwrap_or_default() };
             disk.create_dir(dir)?;
             state_file::write(&*disk, dir, &joins)?;
@@ -151,8 +138,8 @@ fn view(log: &MetadataLog) -> LogView {
     LogView::new(log.start_offset(), log.snapshot(), frames, log.next_offset())
 }
 
-/// What the folder must have had once and has no longer. Whoever writes a record has noted its epoch first. (Logs from before there
-/// was a quorum are of epoch 0, and have no state.)
+/// Detects lost state, given that an epoch is persisted before its records. Pre-quorum logs have
+/// epoch 0 and no state.
 fn missing(state: Option<&SavedState>, log: &MetadataLog) -> Option<String> {
     let (epoch, end) = (log.last_epoch(), log.next_offset());
     let file = state_file::FILE_NAME;
@@ -169,7 +156,7 @@ fn missing(state: Option<&SavedState>, log: &MetadataLog) -> Option<String> {
     }
 }
 
-/// Decides whether this folder may found a cluster, and writes that down before anything rests on it.
+/// Decides whether this directory may bootstrap a cluster, and persists that first.
 fn remember(
     disk: &dyn Disk,
     dir: &Path,
@@ -178,7 +165,7 @@ fn remember(
     opened: &Opened,
 ) -> Result<SavedState, DiskError> {
     let state = found.unwrap_or_default();
-    // A log without a state is from before there was a quorum: its node alone has that metadata.
+    // A log without a state predates the quorum, so this node has the only copy.
     let before_quorum = found.is_none() && opened.log.next_offset() > 0;
     let joins = founding == Founding::Forbidden && !before_quorum && !names_voters(opened);
     let state = SavedState { join_only: state.join_only || joins, ..state };

@@ -1,4 +1,4 @@
-//! Bugs made on purpose in how a node keeps the rows of tables, to see that the simulation finds them.
+//! Deliberate table handling bugs that the simulation must detect.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use super::QuorumNode;
 use crate::image::MetadataImage;
 use crate::table::Table;
 
-/// A known way to be wrong. Only there with the feature `planted`, and only when a test asks for it.
+/// An injected bug. Requires the `planted` feature and must be enabled by a test.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Planted {
@@ -18,14 +18,14 @@ pub enum Planted {
     SnapshotLacksTokens,
     /// A snapshot leaves out the quotas.
     SnapshotLacksQuotas,
-    /// A node that takes its leader's snapshot keeps the rows that were removed meanwhile.
+    /// Installing the leader's snapshot keeps rows that have since been removed.
     SnapshotKeepsRemovedRows,
     /// A node that is not the active controller does not replay the removal of a row.
     RemovalNotReplayed,
 }
 
 impl Planted {
-    /// All of them.
+    /// All injected bugs.
     pub const ALL: [Planted; 6] = [
         Planted::SnapshotLacksAcls,
         Planted::SnapshotLacksCredentials,
@@ -37,12 +37,12 @@ impl Planted {
 }
 
 impl QuorumNode {
-    /// Makes a known mistake with the rows of tables from here on.
+    /// Injects a table handling bug.
     pub fn plant_in_tables(&mut self, planted: Planted) {
         self.tables_planted = Some(planted);
     }
 
-    /// What a snapshot of `image` holds.
+    /// Returns the image to write as a snapshot.
     pub(super) fn for_snapshot(&self, image: &Arc<MetadataImage>) -> Arc<MetadataImage> {
         let table = match self.tables_planted {
             Some(Planted::SnapshotLacksAcls) => Table::Acls,
@@ -54,7 +54,7 @@ impl QuorumNode {
         Arc::new(image.without(table))
     }
 
-    /// What the node takes from its leader's snapshot.
+    /// Returns the image to install from the leader's snapshot.
     pub(super) fn as_installed(&self, image: MetadataImage) -> MetadataImage {
         match self.tables_planted {
             Some(Planted::SnapshotKeepsRemovedRows) => image.with_rows_of(self.images.committed()),
@@ -62,7 +62,8 @@ impl QuorumNode {
         }
     }
 
-    /// With [`Planted::RemovalNotReplayed`], the committed image keeps the rows of the one before it.
+    /// With [`Planted::RemovalNotReplayed`], the committed image keeps the rows of the one before
+    /// it.
     pub(super) fn undo_removals(&mut self, before: &MetadataImage) {
         if self.tables_planted == Some(Planted::RemovalNotReplayed) && !self.is_active() {
             self.images.replace_committed(self.images.committed().with_rows_of(before));

@@ -7,31 +7,30 @@ use thiserror::Error;
 use crate::controller::{Command, Controller, Entropy};
 use crate::record::MetadataRecord;
 
-/// Why a proposal has no answer.
+/// The reason a proposal failed.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ProposeError {
-    /// This node does not lead; nothing was changed.
+    /// This node is not the leader. Nothing changed.
     #[error("not the active controller")]
     NotLeader {
-        /// Who does, when it is known.
+        /// The leader, if known.
         leader: Option<i32>,
     },
-    /// The leadership ended before the records were committed: they may come to be, or not.
+    /// Leadership ended before the commit. The outcome is unknown.
     #[error("the leadership ended before the change was committed")]
     Lost,
-    /// The log could not take the records.
     #[error("{0}")]
     Log(String),
 }
 
 type Decided = (Vec<MetadataRecord>, Waiter);
 
-/// A command on its way to the active controller.
+/// A command submitted to the active controller.
 pub struct Proposal(Box<dyn Proposed>);
 
 impl Proposal {
-    /// A command, and who is told of its answer. `on_done` is called just once, on the node's thread (or where the
-    /// [`Done`] is dropped): it must not block.
+    /// Creates a proposal. `on_done` is called once, on the node's thread or where the [`Done`] is
+    /// dropped, and must not block.
     pub fn new<C>(
         command: C,
         on_done: impl FnOnce(Result<C::Answer, ProposeError>) + Send + 'static,
@@ -60,7 +59,7 @@ impl fmt::Debug for Proposal {
 
 trait Proposed: Send {
     fn decide(self: Box<Self>, controller: &mut Controller, entropy: &mut dyn Entropy) -> Decided;
-    /// For a proposal that is not decided at all.
+    /// Returns a waiter that fails the proposal without evaluating it.
     fn waiter(self: Box<Self>) -> Waiter;
 }
 
@@ -83,12 +82,12 @@ where
 
     fn waiter(self: Box<Self>) -> Waiter {
         let on_done = self.on_done;
-        // Nobody says Ok to a proposal that was not decided.
+        // An unevaluated proposal never succeeds.
         Waiter::new(move |result| on_done(Err(result.err().unwrap_or(ProposeError::Lost))))
     }
 }
 
-/// Who waits for a decision's records to be committed.
+/// A callback that waits for a commit.
 pub(super) struct Waiter(Box<dyn FnOnce(Result<(), ProposeError>) + Send>);
 
 impl Waiter {
@@ -107,9 +106,9 @@ impl fmt::Debug for Waiter {
     }
 }
 
-/// A proposal's result on its way to who waits: `on_done` is called by [`Done::call`], or when this is dropped.
+/// A proposal's pending completion. Runs `on_done` on [`Done::call`] or on drop.
 ///
-/// It is an [`super::Output`] of its own so that the image that it speaks of can be published first.
+/// It is a separate [`super::Output`] so that its image can be published first.
 pub struct Done(Option<(Waiter, Result<(), ProposeError>)>);
 
 impl Done {

@@ -1,4 +1,4 @@
-//! The file `quorum-state`: epoch and vote, and what else a folder must not forget.
+//! The `quorum-state` file: epoch, vote and other persistent Raft state.
 
 use std::path::Path;
 
@@ -11,17 +11,16 @@ use crate::raft::{HardState, Voter};
 /// The file's name (Kafka's).
 pub const FILE_NAME: &str = "quorum-state";
 
-/// What is kept in the file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct SavedState {
     pub(crate) hard: HardState,
-    /// The folder was made to join a cluster: it never begins one.
+    /// Whether this directory may only join a cluster, never bootstrap one.
     pub(crate) join_only: bool,
-    /// Everything before this offset was committed when the file was written; more may be.
+    /// A lower bound on the committed offset.
     pub(crate) committed: u64,
 }
 
-/// The form on disk: JSON, so that a person can read it. Older versions ignore fields that they do not know.
+/// The human-readable JSON format. Older versions ignore unknown fields.
 #[derive(Debug, Serialize, Deserialize)]
 struct Content {
     version: u32,
@@ -58,7 +57,7 @@ pub(crate) fn write(disk: &dyn Disk, dir: &Path, state: &SavedState) -> Result<(
         join_only: state.join_only,
         committed: state.committed,
     };
-    // Numbers and a text: they can always be written.
+    // Serializing numbers and a string cannot fail.
     let bytes = serde_json::to_vec(&content).unwrap_or_default();
     disk.write_file_atomically(&dir.join(FILE_NAME), &bytes)
 }

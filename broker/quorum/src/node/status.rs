@@ -15,13 +15,13 @@ pub struct QuorumStatus {
     pub high_watermark: u64,
     /// The voters, by node id.
     pub voters: Vec<ReplicaStatus>,
-    /// Who else fetches, by node id; empty on nodes that do not lead.
+    /// The observers, by node id. Empty on non-leaders.
     pub observers: Vec<ReplicaStatus>,
 }
 
 impl QuorumStatus {
-    /// Whether a request shows where its node is. One from the old disk of a voter that has a new one does not. Whoever leads is
-    /// believed: the log here may not name its new disk yet.
+    /// Returns whether to trust the sender's address. A voter's replaced directory is not trusted.
+    /// The leader always is, since the local log may not have its new directory id yet.
     pub fn shows_place(&self, request: &Request) -> bool {
         let leads = request.call == Call::BeginEpoch && request.epoch >= self.epoch;
         let voter = self.voters.iter().find(|of| of.id == request.from.id);
@@ -37,13 +37,13 @@ impl QuorumStatus {
 pub struct ReplicaStatus {
     /// Node id.
     pub id: i32,
-    /// Its data folder; zero when not known.
+    /// The directory id, or zero if unknown.
     pub directory_id: Uuid,
     /// Everything before this offset is on its disk.
     pub log_end_offset: Option<u64>,
-    /// When it fetched last, on the clock of `now_ms`.
+    /// Time of the last fetch, on the `now_ms` clock.
     pub last_fetch_ms: Option<u64>,
-    /// When it last had all that the leader had.
+    /// When the replica was last caught up.
     pub last_caught_up_ms: Option<u64>,
 }
 
@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_old_disk_of_a_voter_does_not_show_where_it_is() {
+    fn ignores_address_of_replaced_voter_directory() {
         let (old, new) = (Uuid::from_random(1), Uuid::from_random(2));
         let voter = ReplicaStatus {
             id: 2,

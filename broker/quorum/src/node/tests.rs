@@ -79,7 +79,7 @@ fn allocate() -> (Input, mpsc::Receiver<Result<i64, ProposeError>>) {
 }
 
 #[test]
-fn who_votes_alone_leads_and_answers_at_once() {
+fn sole_voter_leads_and_commits_immediately() {
     let disk = disk();
     let mut node = open(&disk, config(0, &[0]));
     let (input, answer) = allocate();
@@ -97,7 +97,6 @@ fn who_votes_alone_leads_and_answers_at_once() {
     assert_eq!((node.leader(), node.image().next_producer_id()), (Some((0, 2)), 1000));
 }
 
-/// Commands that come together share a sync; one alone needs one.
 #[test]
 fn a_batch_costs_one_sync() {
     let disk = disk();
@@ -112,7 +111,7 @@ fn a_batch_costs_one_sync() {
 }
 
 #[test]
-fn a_failed_disk_ends_the_node_and_tells_who_waits() {
+fn disk_failure_stops_node_and_fails_waiters() {
     let disk = disk();
     let mut node = open(&disk, config(0, &[0]));
     node.handle(0, Input::Tick, &mut Count(0)).unwrap();
@@ -123,7 +122,7 @@ fn a_failed_disk_ends_the_node_and_tells_who_waits() {
 }
 
 #[test]
-fn a_folder_of_the_version_before_the_quorum_opens_as_epoch_0() {
+fn pre_quorum_directory_opens_as_epoch_0() {
     let disk = disk();
     let shared: Arc<dyn Disk> = Arc::new(disk.clone());
     let (mut log, ..) = MetadataLog::open(shared, Path::new("/data/m")).unwrap();
@@ -134,12 +133,12 @@ fn a_folder_of_the_version_before_the_quorum_opens_as_epoch_0() {
     assert_eq!((node.leader(), node.image().next_producer_id()), (Some((0, 1)), 5000));
 }
 
-/// A network without faults: everything arrives at once.
+/// Delivers all messages immediately and reliably.
 fn settle(nodes: &mut [QuorumNode], now: u64, todo: Vec<(usize, Input)>) {
     settle_without(nodes, now, todo, None);
 }
 
-/// As [`settle`], while one node's process has ended: connections to it are refused.
+/// Like [`settle`], but one node is dead and returns "connection refused".
 fn settle_without(
     nodes: &mut [QuorumNode],
     now: u64,
@@ -218,7 +217,7 @@ fn three_voters_elect_a_leader_and_an_observer_follows() {
 }
 
 #[test]
-fn leadership_is_handed_over_without_a_pause() {
+fn transfers_leadership_without_delay() {
     let (mut nodes, now, leader) = three();
     let to = (leader + 1) % 3;
     settle(&mut nodes, now, vec![(leader, Input::Transfer { to: to as i32 })]);
@@ -229,9 +228,9 @@ fn leadership_is_handed_over_without_a_pause() {
 }
 
 #[test]
-fn a_leader_whose_process_has_ended_is_not_waited_for() {
+fn replaces_dead_leader_before_timeout() {
     let (mut nodes, mut now, dead) = three();
-    // The last that it says are the answers to the fetches that wait; the next fetches find nobody.
+    // The leader answers the parked fetches and exits, so the next fetches cannot connect.
     let timing = Timing::default();
     now += timing.fetch_max_wait_ms;
     let last = nodes[dead].handle(now, Input::Tick, &mut Count(0)).unwrap();
@@ -257,7 +256,7 @@ fn a_leader_whose_process_has_ended_is_not_waited_for() {
 }
 
 #[test]
-fn another_cluster_is_refused() {
+fn rejects_other_cluster() {
     let (mut nodes, now, _) = three();
     let request = Request {
         cluster_id: "other".into(),

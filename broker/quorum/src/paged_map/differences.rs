@@ -1,4 +1,4 @@
-//! What two maps do not have in common.
+//! Differences between two maps.
 
 use std::cmp::Ordering;
 use std::sync::Arc;
@@ -6,8 +6,8 @@ use std::sync::Arc;
 use super::{Page, PagedMap};
 
 impl<K: Ord, V> PagedMap<K, V> {
-    /// The values in `before` and here of each key that only one of the two has, or whose values are not the same; sorted by key. The
-    /// maps need not stem from each other. Pages that they share are not read.
+    /// Returns the old and new values of added, removed and changed keys, in key order. The maps
+    /// need not be related. Shared pages are skipped.
     pub fn differences<'a>(
         &'a self,
         before: &'a Self,
@@ -36,7 +36,6 @@ impl<K: Ord, V> PagedMap<K, V> {
     }
 }
 
-/// What is left to read of a map.
 struct Cursor<'a, K, V> {
     pages: &'a [Page<K, V>],
     /// Entries of the first page that have been read.

@@ -13,7 +13,7 @@ fn check_differences((map, model): &Both, (old_map, old_model): &Both) {
 }
 
 #[test]
-fn it_does_what_a_btree_map_does_and_leaves_its_clones_alone() {
+fn behaves_like_btree_map_and_isolates_clones() {
     let mut random = fastrand::Rng::with_seed(7);
     let (mut both, mut earlier) = (Both::default(), vec![Both::default()]);
     for round in 0..200 {
@@ -47,7 +47,7 @@ fn it_does_what_a_btree_map_does_and_leaves_its_clones_alone() {
 }
 
 #[test]
-fn one_change_copies_and_compares_one_page_however_many_there_are() {
+fn one_change_copies_and_compares_one_page() {
     let mut map = PagedMap::default();
     for number in 0..10_000_u32 {
         let (before, key) = (map.clone(), number * 7_919 % 10_007);

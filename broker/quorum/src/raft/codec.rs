@@ -1,7 +1,7 @@
-//! Messages as bytes: a version, a kind, then fields, big endian; lengths before what has one.
+//! The Raft wire format: version, kind, then big-endian fields with length prefixes.
 //!
-//! Nothing is believed: every length is checked against what is there and against the constants here, every frame has the
-//! checksum that it has on disk.
+//! Input is untrusted. Lengths are checked against the buffer and fixed limits, and frames carry
+//! their on-disk checksums.
 
 use std::sync::Arc;
 
@@ -13,14 +13,14 @@ use super::message::{Answer, Call, Fetched, Refusal, Request, Response};
 use super::voters::{MAX_VOTERS, Voter};
 use crate::log::{MAX_FRAME_BYTES, wire};
 
-/// Longest message: a fetch answers with one frame at least, however long, and otherwise with less than that.
+/// Maximum message size. A fetch response must fit one frame of the maximum size.
 pub const MAX_MESSAGE_BYTES: usize = MAX_FRAME_BYTES + 4 * 1024 * 1024;
 /// Longest cluster id, in bytes (Kafka's has 22).
 const MAX_CLUSTER_ID_BYTES: usize = 128;
 /// The first byte of every message.
 const VERSION: u8 = 1;
 
-/// The bytes are no message.
+/// An error decoding a message.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum CodecError {
     /// More than [`MAX_MESSAGE_BYTES`].
@@ -29,16 +29,16 @@ pub enum CodecError {
     /// Another version's message.
     #[error("a quorum message of version {0}, this node knows version {VERSION}")]
     Version(u8),
-    /// The message ends early, has something behind it, or a field is out of range.
+    /// The message is truncated, has trailing bytes or has a field out of range.
     #[error("a quorum message is malformed: {0}")]
     Malformed(&'static str),
-    /// A frame is damaged or of a newer version.
+    /// A frame is corrupt or from a newer version.
     #[error("a frame in a quorum message cannot be read: {0}")]
     Frame(String),
 }
 
 impl Request {
-    /// The request as bytes.
+    /// Encodes the request.
     pub fn to_bytes(&self) -> Bytes {
         let mut out = vec![VERSION];
         put_bytes(&mut out, self.cluster_id.as_bytes());
@@ -77,7 +77,7 @@ impl Request {
         out.into()
     }
 
-    /// A request from bytes.
+    /// Decodes a request.
     ///
     /// # Errors
     /// See [`CodecError`].
@@ -126,7 +126,7 @@ impl Request {
 }
 
 impl Response {
-    /// The response as bytes.
+    /// Encodes the response.
     pub fn to_bytes(&self) -> Bytes {
         let mut out = vec![VERSION];
         put_voter(&mut out, self.from);
@@ -158,7 +158,7 @@ impl Response {
         out.into()
     }
 
-    /// A response from bytes.
+    /// Decodes a response.
     ///
     /// # Errors
     /// See [`CodecError`].
@@ -248,7 +248,7 @@ fn put_fetched(out: &mut Vec<u8>, fetched: &Fetched) {
     }
 }
 
-/// What is left of a message.
+/// The unread part of a message.
 struct Reader<'a>(&'a [u8]);
 
 impl<'a> Reader<'a> {
@@ -389,7 +389,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_round_trip_and_none_is_read_from_a_part() {
+    fn messages_round_trip_and_truncation_is_rejected() {
         for request in requests() {
             let bytes = request.to_bytes();
             assert_eq!(Request::from_bytes(&bytes).unwrap(), request);
@@ -400,16 +400,15 @@ mod tests {
         for response in responses() {
             let bytes = response.to_bytes();
             assert_eq!(Response::from_bytes(&bytes).unwrap(), response);
-            // Frames are the rest of the message, so a message of fewer frames is one, too.
+            // Truncation at a frame boundary leaves a valid message.
             for len in 0..bytes.len() {
                 assert!(Response::from_bytes(&bytes[..len]) != Ok(response.clone()), "{len}");
             }
         }
     }
 
-    /// Whatever comes from the network is an error or a message, never a panic.
     #[test]
-    fn flipped_bits_do_no_harm() {
+    fn bit_flips_never_panic() {
         let bytes = requests().iter().map(Request::to_bytes).collect::<Vec<_>>();
         let more = responses().iter().map(Response::to_bytes).collect::<Vec<_>>();
         for good in bytes.into_iter().chain(more) {

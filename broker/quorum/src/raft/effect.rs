@@ -6,87 +6,85 @@ use super::message::{Request, Response};
 use crate::log::{Frame, SnapshotId};
 use crate::node::ChangeVotersError;
 
-/// What the engine wants done, in order. Before a request, a response or a commit leaves the node, everything before it and
-/// the engine's [`super::HardState`] must be durable; first the state, then the log.
+/// An action requested by the engine, executed in order. Before a request, response or commit
+/// leaves the node, [`super::HardState`] and then all earlier log changes must be durable.
 #[derive(Debug, Clone)]
 pub enum Effect {
     /// Append to the log.
     Append(Frame),
-    /// Cut the log.
+    /// Truncate the log.
     Truncate(u64),
     /// Replace everything by this snapshot, then call [`super::Raft::installed`].
     Install {
-        /// Which one it must be.
+        /// The expected snapshot id.
         id: SnapshotId,
-        /// Its file.
+        /// The snapshot's contents.
         bytes: Bytes,
     },
-    /// Send.
+    /// Send a request.
     Request {
-        /// To whom.
+        /// The destination.
         to: i32,
-        /// Comes back with the answer.
+        /// The correlation id.
         id: u64,
-        /// What.
         request: Request,
     },
-    /// Send.
+    /// Send a response.
     Response {
-        /// To whom.
+        /// The destination.
         to: i32,
-        /// The request's.
+        /// The request id.
         id: u64,
-        /// What.
         response: Response,
     },
     /// Send this response with the frames from its offset on.
     ServeFrames {
-        /// To whom.
+        /// The destination.
         to: i32,
-        /// The request's.
+        /// The request id.
         id: u64,
-        /// A fetch answer without frames.
+        /// A fetch response without frames.
         response: Response,
         /// First offset.
         offset: u64,
-        /// The most bytes.
+        /// Maximum bytes to send.
         max_bytes: usize,
     },
     /// Send this response with a part of a snapshot.
     ServeSnapshot {
-        /// To whom.
+        /// The destination.
         to: i32,
-        /// The request's.
+        /// The request id.
         id: u64,
-        /// A snapshot answer without bytes.
+        /// A snapshot response without data.
         response: Response,
-        /// Which one.
+        /// The snapshot to read.
         snapshot: SnapshotId,
         /// First byte.
         position: u64,
-        /// The most bytes.
+        /// Maximum bytes to send.
         max_bytes: usize,
     },
     /// Everything before this offset is committed.
     Committed(u64),
-    /// What came of [`super::Raft::change_voters`]: the offset at which the new set is committed, or why there is none.
+    /// The result of [`super::Raft::change_voters`]: the new set's commit offset, or an error.
     VotersChanged(Result<u64, ChangeVotersError>),
     /// This node's leadership has committed its first frame: everything in the log is committed.
     Active,
-    /// This node leads no longer.
+    /// This node is no longer the leader.
     Deposed,
-    /// Another leader, or none.
+    /// The leader changed or is unknown.
     LeaderChanged {
         /// Node id.
         leader: Option<i32>,
         /// Its epoch.
         epoch: i32,
     },
-    /// The leader's log does not have what is committed here: the node must stop.
+    /// The leader lacks locally committed records. The node must stop.
     Diverged {
-        /// Where the leader's log and this one part.
+        /// The offset at which the logs diverge.
         end_offset: u64,
-        /// What is committed here.
+        /// The local committed offset.
         committed: u64,
     },
 }

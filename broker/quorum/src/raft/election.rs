@@ -1,4 +1,4 @@
-//! Elections: pre-vote, vote, and what a leader's goodbye means.
+//! Elections: pre-vote, vote and leader resignation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,12 +8,12 @@ use super::state::Role;
 use super::voters::Voter;
 
 impl Raft {
-    /// Asks for votes, or first whether there would be any. A pre-vote disturbs nobody: a voter that hears from a leader
-    /// says no, and no epoch is used up (KIP-996).
+    /// Starts a vote or pre-vote. A pre-vote is not disruptive: it keeps the epoch, and voters with
+    /// a live leader reject it (KIP-996).
     pub(super) fn campaign(&mut self, pre_vote: bool) {
         let mut epoch = self.hard.epoch;
         if !pre_vote {
-            // All epochs used up: an election every millisecond for 24 days.
+            // Exhausting the epochs would take an election every millisecond for 24 days.
             let Some(next) = epoch.checked_add(1) else { return };
             epoch = next;
         }
@@ -49,9 +49,9 @@ impl Raft {
         self.answer(candidate.id, id, Answer::Vote { pre_vote, granted });
     }
 
-    /// A candidate that does not know this replica's disk by its id may mean another disk of this node, which is lost with
-    /// what it had acknowledged; this one may hold a part of that again. Such a vote is given only while a cluster begins,
-    /// and by an empty disk only for an empty log.
+    /// Restricts votes for a candidate that does not name this directory, since it may mean a lost
+    /// one with acknowledged records. Such votes are granted only during bootstrap, and by an empty
+    /// replica only for an empty log.
     fn may_vote_for(&self, request: &Request, log: (i32, u64)) -> bool {
         let begins = self.is_founding() && self.is_counted(self.me);
         request.to_directory == self.me.directory_id
@@ -66,7 +66,7 @@ impl Raft {
         false
     }
 
-    /// The one vote of this epoch.
+    /// Grants this epoch's single vote.
     fn give_vote(&mut self, candidate: Voter) -> bool {
         match self.hard.voted_for {
             Some(voted) => voted == candidate,
@@ -114,7 +114,7 @@ impl Raft {
         }
     }
 
-    /// Enough voters said no: tries again soon, but not at the same time as the others.
+    /// Schedules a retry with jitter after a lost election.
     fn back_off(&mut self) {
         let wait = self.timing.retry_backoff_ms
             + self.random.below(self.timing.election_backoff_max_ms + 1);
@@ -124,7 +124,8 @@ impl Raft {
         }
     }
 
-    /// The leader steps down: the first that it names asks for votes at once, the others a little later.
+    /// Handles a resignation. The first preferred successor campaigns immediately, the others
+    /// later.
     pub(super) fn on_end_epoch(&mut self, from: i32, preferred: &[i32]) {
         if self.leader() != Some(from) || from == self.me.id {
             return;
@@ -142,7 +143,7 @@ impl Raft {
         }
     }
 
-    /// Hands over to these voters, the best first.
+    /// Resigns, naming successors in order of preference.
     pub(super) fn end_leadership(&mut self, preferred: &[i32]) {
         let epoch = self.hard.epoch;
         for peer in self.peers() {
@@ -155,7 +156,7 @@ impl Raft {
         }
     }
 
-    /// The voters other than this one, the furthest first.
+    /// Returns the other voters, most up-to-date first.
     pub(super) fn best_followers(&self) -> Vec<i32> {
         let mut voters: Vec<(u64, i32)> = self
             .replicas()

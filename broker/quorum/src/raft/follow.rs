@@ -1,6 +1,6 @@
 //! The follower's side of fetching: frames, divergence, snapshots.
 //!
-//! Whom to ask, and what others say of the leader.
+//! Peer selection and leader discovery.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,16 +15,15 @@ use super::voters::{Voter, VoterSet};
 use super::{MAX_SNAPSHOT_BYTES, MAX_SNAPSHOT_CHUNK_BYTES, Raft};
 use crate::log::{Frame, SnapshotId};
 
-/// What a follower has asked for; one request at a time.
+/// A follower's fetch state, with at most one request in flight.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Fetcher {
     pub(super) outstanding: Option<Outstanding>,
-    /// Not before this.
+    /// Earliest time of the next fetch.
     pub(super) next_at: u64,
     pub(super) download: Option<Download>,
-    /// What the leader said to be committed.
     pub(super) leader_high_watermark: u64,
-    /// Attempts in a row that found nobody listening.
+    /// Consecutive "connection refused" errors.
     pub(super) refused: u32,
 }
 
@@ -35,23 +34,21 @@ pub(super) struct Outstanding {
     pub(super) until: u64,
 }
 
-/// Why a request has no answer.
+/// The reason a request failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NoAnswer {
-    /// Nothing was heard: the request or its answer may be lost, or late.
+    /// The request or its response was lost or delayed.
     Silence,
-    /// The connection was refused: nobody listens where the node is said to be.
+    /// Connection refused at the node's address.
     Refused,
 }
 
-/// A process that restarts may be refused for a moment although it goes on: so many refusals in a row mean that it has
-/// ended.
+/// Consecutive "connection refused" errors that indicate a dead process. One may be transient.
 const REFUSALS: u32 = 2;
-/// A follower that sees the leader's process end waits for a random part of this part of the election timeout: all
-/// followers see it at the same time.
+/// All followers detect a dead leader together, so each waits a random time up to the election
+/// timeout divided by this.
 const HASTE: u64 = 4;
 
-/// A snapshot that is being fetched.
 #[derive(Debug, Clone)]
 pub(super) struct Download {
     pub(super) id: SnapshotId,
@@ -76,8 +73,7 @@ impl Fetcher {
 }
 
 impl Raft {
-    /// Sends the next fetch when there is none on its way: to the leader, or (who may not elect one) to anybody who may
-    /// know it.
+    /// Sends a fetch if none is in flight. A non-voter without a leader sends it to any contact.
     pub(super) fn poll_fetch(&mut self) {
         let leader = match &self.role {
             Role::Follower { leader, .. } => Some(*leader),
@@ -91,7 +87,7 @@ impl Raft {
             self.fetcher.outstanding = None;
             self.fetcher.next_at = self.now;
         }
-        // A fetch says what is durable.
+        // The fetch offset acknowledges durability.
         if self.now < self.fetcher.next_at || self.durable_end != self.log.end() {
             return;
         }
@@ -105,7 +101,7 @@ impl Raft {
         self.fetcher.outstanding = Some(Outstanding { to, id, until: self.now + wait.max(1) });
     }
 
-    /// A request of this replica will have no answer.
+    /// Handles a failed request.
     pub fn request_failed(&mut self, now: u64, to: i32, id: u64, why: NoAnswer) {
         self.at(now);
         self.fetcher.failed(to, id, self.now + self.timing.retry_backoff_ms, why);
@@ -115,8 +111,8 @@ impl Raft {
         self.poll_fetch();
     }
 
-    /// The leader's process has ended: it need not be waited for. If it lives after all, the other voters follow it still
-    /// and the pre-vote fails.
+    /// Stops waiting for a dead leader. If it is in fact alive, the other voters reject the
+    /// pre-vote.
     fn bury_leader(&mut self) {
         self.lost_epoch = Some(self.hard.epoch);
         let wait = self.random.below(self.timing.election_timeout_ms / HASTE + 1);
@@ -144,7 +140,7 @@ impl Raft {
         }
     }
 
-    /// Takes the answer to a fetch (or what came in its place).
+    /// Handles a fetch response or rejection.
     pub(super) fn on_fetch_answer(&mut self, from: i32, id: u64, epoch: i32, answer: Answer) {
         if self.fetcher.outstanding.is_none_or(|of| (of.to, of.id) != (from, id)) {
             return;
@@ -152,7 +148,7 @@ impl Raft {
         self.fetcher.outstanding = None;
         self.fetcher.refused = 0;
         let (now, backoff) = (self.now, self.timing.retry_backoff_ms.max(1));
-        // Answers that bring nothing on must not be asked for again at once.
+        // Back off unless the response makes progress.
         self.fetcher.next_at = now + backoff;
         let timeout = self.timing.fetch_timeout_ms;
         let from_leader = epoch == self.hard.epoch;
@@ -183,7 +179,7 @@ impl Raft {
                 self.take_chunk(id, position, total_bytes, &bytes);
             }
             Answer::Refused(super::Refusal::NotLeader) => {
-                // It led this epoch and does not any more.
+                // The leader of this epoch has stepped down.
                 self.lost_epoch = Some(self.hard.epoch);
                 self.become_unattached(self.hard.epoch);
                 self.fetcher.next_at = now + backoff;
@@ -206,7 +202,7 @@ impl Raft {
         self.follow_high_watermark();
     }
 
-    /// What the leader said to be committed, as far as it is on this disk.
+    /// Advances to the leader's high watermark, capped at the local durable offset.
     pub(super) fn follow_high_watermark(&mut self) {
         let committed = self.fetcher.leader_high_watermark.min(self.durable_end);
         if committed > self.high_watermark {
@@ -215,7 +211,7 @@ impl Raft {
         }
     }
 
-    /// The leader's log parts from this one: cuts off what the leader cannot have.
+    /// Truncates the log where it diverges from the leader's.
     fn part(&mut self, epoch: i32, end_offset: u64) {
         let to = self.log.common_end(epoch, end_offset);
         #[cfg(feature = "planted")]
@@ -225,7 +221,7 @@ impl Raft {
             return self.push(Effect::Diverged { end_offset: to, committed });
         }
         if to >= self.log.end() {
-            // Nothing to cut: the answer makes no sense, and neither does the same question at once.
+            // Nothing to truncate, so the response is invalid. Back off before retrying.
             self.fetcher.next_at = self.now + self.timing.retry_backoff_ms.max(1);
             return;
         }
@@ -272,8 +268,8 @@ impl Raft {
         }
     }
 
-    /// The snapshot of an [`Effect::Install`] is in place of the log (`Some`, with the voters that it names), or is damaged
-    /// and nothing has changed (`None`).
+    /// Reports the result of [`Effect::Install`]: the snapshot and its voters, or `None` if it was
+    /// corrupt and nothing changed.
     pub fn installed(&mut self, now: u64, snapshot: Option<(SnapshotId, Option<VoterSet>)>) {
         self.now = self.now.max(now);
         match snapshot {
@@ -291,14 +287,14 @@ impl Raft {
         self.poll_fetch();
     }
 
-    /// Sends a request; gives its id. A vote is asked of a voter's disk, everything else of whatever disk the node has.
+    /// Sends a request and returns its id. Only vote requests target a specific directory.
     pub(super) fn ask(&mut self, to: i32, epoch: i32, call: Call) -> u64 {
         let votes = matches!(call, Call::Vote { .. });
         let directory = self.voters.current().directory(to).filter(|_| votes);
         self.ask_replica(Voter { id: to, directory_id: directory.unwrap_or_default() }, epoch, call)
     }
 
-    /// As [`Raft::ask`], of one disk only, unless its id is zero.
+    /// Like [`Raft::ask`], but targets a specific directory unless its id is zero.
     pub(super) fn ask_replica(&mut self, to: Voter, epoch: i32, call: Call) -> u64 {
         let id = self.next_id;
         self.next_id = self.next_id.wrapping_add(1);
@@ -313,21 +309,20 @@ impl Raft {
         id
     }
 
-    /// Other voters' node ids.
     pub(super) fn peers(&self) -> Vec<i32> {
         let voters = self.voters.current().iter().map(|voter| voter.id);
         voters.filter(|id| *id != self.me.id).collect()
     }
 
-    /// Anybody who may know the leader.
+    /// Picks a node that may know the leader.
     pub(super) fn any_contact(&mut self) -> Option<i32> {
         let mut all: BTreeSet<i32> = self.peers().into_iter().collect();
         all.extend(self.contacts.iter().copied().filter(|id| *id != self.me.id));
         self.any_of(&all)
     }
 
-    /// A contact that is no voter as far as this replica knows. Its own voters may all have been replaced while it was away:
-    /// then only others can say who leads.
+    /// Picks a non-voter contact, in case all known voters were replaced while this replica was
+    /// offline.
     pub(super) fn any_contact_beside_voters(&mut self) -> Option<i32> {
         let voters = self.voters.current();
         let others = self.contacts.iter().copied().filter(|id| voters.directory(*id).is_none());
@@ -343,8 +338,8 @@ impl Raft {
         ids.iter().nth(index).copied()
     }
 
-    /// Takes what another replica knows of the leader. Two voters that have both lost the leader must not keep saying to
-    /// each other that there is one: of a lost leader only its own word counts.
+    /// Applies a peer's leader hint. A lost leader is accepted again only by direct contact, so
+    /// that two voters cannot keep reviving it for each other.
     pub(super) fn learn_leader(&mut self, from: i32, epoch: i32, leader: Option<i32>) {
         let lost = self.lost_epoch == Some(epoch) && self.can_campaign();
         let leader = leader.filter(|of| *of != self.me.id);
@@ -364,8 +359,8 @@ impl Raft {
         }
     }
 
-    /// Others still follow a leader that this replica has lost. When it is one of the voters that this replica knows, the
-    /// campaign asks it anyway. Who was removed while it was away may not know the leader as a voter.
+    /// Contacts a lost leader that peers still follow. A campaign reaches only known voters, and a
+    /// replica removed while offline may not know the leader as one.
     fn ask_lost_leader(&mut self, leader: i32) {
         let asks = matches!(self.role, Role::Campaign { pre_vote: true, .. });
         if asks && self.voters.current().directory(leader).is_none() {
@@ -374,7 +369,6 @@ impl Raft {
         }
     }
 
-    /// The question for a vote, or whether it would be given.
     pub(super) fn vote_call(&self, pre_vote: bool) -> Call {
         Call::Vote { pre_vote, last_epoch: self.log.last_epoch(), end_offset: self.log.end() }
     }

@@ -1,4 +1,4 @@
-//! Leading: what followers have, what is therefore committed, and when to stop.
+//! The leader role: follower progress, the high watermark and stepping down.
 //!
 //! The leader's side of fetching.
 
@@ -16,14 +16,14 @@ use super::{
 use crate::log::{Frame, LogError, SnapshotId};
 use crate::record::MetadataRecord;
 
-/// What the leader knows of a replica that fetches.
+/// A replica's fetch progress, as seen by the leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Progress {
-    /// Everything before it is on the replica's disk.
+    /// The replica's durable end offset.
     pub offset: u64,
-    /// When it fetched last.
+    /// Time of the last fetch.
     pub last_fetch_ms: u64,
-    /// When it last had all that the leader had.
+    /// When the replica was last caught up.
     pub last_caught_up_ms: Option<u64>,
     /// The leader's end at the last fetch.
     pub(super) end_at_last_fetch: u64,
@@ -31,7 +31,7 @@ pub struct Progress {
     pub(super) ability: Ability,
 }
 
-/// A fetch that waits for something new.
+/// A fetch that is waiting for new data.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Parked {
     pub(super) id: u64,
@@ -42,21 +42,20 @@ pub(super) struct Parked {
     pub(super) until: u64,
 }
 
-/// A leader's state.
 #[derive(Debug, Clone)]
 pub(super) struct Leadership {
     pub(super) replicas: BTreeMap<Voter, Progress>,
     pub(super) parked: BTreeMap<Voter, Parked>,
-    /// When voters asked for anything, a snapshot too.
+    /// Time of each voter's last request, including snapshot fetches.
     pub(super) contacts: BTreeMap<Voter, u64>,
     /// Offset of the leader's first frame.
     pub(super) epoch_start: u64,
-    /// Whether that is committed.
+    /// Whether the first frame is committed.
     pub(super) active: bool,
     pub(super) began: u64,
-    /// When to tell voters that do not fetch who leads.
+    /// When to next announce leadership to voters that are not fetching.
     pub(super) announce_at: u64,
-    /// To whom to hand over, and until when to try.
+    /// The target and deadline of a leadership transfer.
     pub(super) transfer: Option<(i32, u64)>,
     /// A change of the voters that waits for a majority of the new set.
     pub(super) change: Option<AskedChange>,
@@ -77,7 +76,7 @@ impl Leadership {
         }
     }
 
-    /// A voter's newest fetch. While the set does not know its directory id, that of the disk that fetched last.
+    /// Returns a voter's progress. If its directory id is unknown, uses the one that fetched last.
     fn progress(&self, voter: Voter) -> Option<&Progress> {
         if !voter.directory_id.is_zero() {
             return self.replicas.get(&voter);
@@ -92,15 +91,17 @@ pub(super) fn first_record(leader: i32, epoch: i32) -> MetadataRecord {
 }
 
 impl Raft {
-    /// Whether this replica leads, has committed in its epoch, and is not handing over.
+    /// Returns whether this replica leads, has committed in its epoch and is not transferring
+    /// leadership.
     pub fn is_active(&self) -> bool {
         self.leadership().is_some_and(|of| of.active && of.transfer.is_none())
     }
 
-    /// Appends records as one frame of the leader's epoch; gives the offset after it.
+    /// Appends records as one frame and returns its end offset. Non-leaders do nothing and
+    /// return 0.
     ///
     /// # Errors
-    /// The records do not fit into a frame. (On a replica that does not lead nothing happens, and 0 is given.)
+    /// If the records do not fit in a frame.
     pub fn append(&mut self, records: Vec<MetadataRecord>) -> Result<u64, LogError> {
         if self.leadership().is_none() {
             return Ok(0);
@@ -116,13 +117,12 @@ impl Raft {
         Ok(self.log.end())
     }
 
-    /// Takes note of a frame that goes to the end of the log.
     pub(super) fn take_frame(&mut self, frame: &Frame) {
         self.log.push(frame.epoch(), frame.end_offset());
         self.voters.take(frame);
     }
 
-    /// A fetch at `offset` arrived, and the log before it is the leader's.
+    /// Records a fetch from a replica whose log matches up to `offset`.
     pub(super) fn note_progress(&mut self, replica: Voter, offset: u64) {
         let (now, end) = (self.now, self.log.end());
         let Some(leadership) = self.leadership_mut() else { return };
@@ -133,7 +133,7 @@ impl Raft {
             end_at_last_fetch: end,
             ability: Ability::Unknown,
         });
-        // An older fetch may arrive late: a disk does not lose what it has said to have.
+        // Fetches may arrive out of order, but acknowledged progress never regresses.
         progress.offset = progress.offset.max(offset);
         if progress.offset >= end {
             progress.last_caught_up_ms = Some(now);
@@ -150,7 +150,7 @@ impl Raft {
         self.forget_observers();
     }
 
-    /// A voter follows this leader, however far behind it is: that counts for check-quorum.
+    /// Records contact with a voter for check-quorum, regardless of its lag.
     pub(super) fn note_contact(&mut self, replica: Voter) {
         let now = self.now;
         if !self.is_counted(replica) {
@@ -158,7 +158,7 @@ impl Raft {
         }
         if let Some(leadership) = self.leadership_mut() {
             leadership.contacts.insert(replica, now);
-            // Disks of voters that have been replaced since.
+            // Evict the replaced directories of voters.
             while leadership.contacts.len() > 2 * MAX_VOTERS {
                 let silent = leadership.contacts.iter().min_by_key(|(_, at)| **at);
                 let Some(silent) = silent.map(|(replica, _)| *replica) else { return };
@@ -167,7 +167,7 @@ impl Raft {
         }
     }
 
-    /// What a voter has on disk; nothing while the log does not name its disk.
+    /// Returns a voter's durable offset, or 0 while its directory id is unrecorded.
     fn durable_at(&self, leadership: &Leadership, voter: Voter) -> u64 {
         if voter.id == self.me.id && self.is_counted(self.me) {
             return self.durable_end;
@@ -180,7 +180,7 @@ impl Raft {
         leadership.replicas.get(&voter).map_or(0, |progress| progress.offset)
     }
 
-    /// The largest offset that a majority of the voters has, once that takes in the leader's own first frame.
+    /// Advances to the highest offset on a majority, once that includes the leader's first frame.
     pub(super) fn advance_high_watermark(&mut self) {
         let Some(leadership) = self.leadership() else { return };
         let voters = self.voters.current();
@@ -220,7 +220,7 @@ impl Raft {
         self.fill_directories();
     }
 
-    /// Counts a voter as heard from since the leadership began.
+    /// Returns the check-quorum deadline. Every voter counts as seen at the start of the epoch.
     fn quorum_lost_at(&self, leadership: &Leadership) -> u64 {
         let voters = self.voters.current();
         let heard = |voter: Voter| {
@@ -252,7 +252,7 @@ impl Raft {
         let now = self.now;
         let Some(leadership) = self.leadership() else { return };
         if now >= self.quorum_lost_at(leadership) {
-            // Others may have elected another leader: who asks here must not wait for ever.
+            // Another leader may exist. Step down so that clients do not wait indefinitely.
             return self.become_unattached(self.hard.epoch);
         }
         let announce = now >= leadership.announce_at;
@@ -270,7 +270,7 @@ impl Raft {
         self.wake_parked();
     }
 
-    /// Tells the voters that do not fetch who leads.
+    /// Announces leadership to voters that are not fetching.
     fn announce(&mut self) {
         let Some(leadership) = self.leadership() else { return };
         let recently = self.now.saturating_sub(self.timing.fetch_timeout_ms / 2);
@@ -301,8 +301,8 @@ impl Raft {
         }
     }
 
-    /// Hands over to a voter as soon as it has everything; does nothing when this replica does not lead, or `to` is no
-    /// other voter. Nothing is appended meanwhile; when `to` does not catch up in an election timeout, it is dropped.
+    /// Transfers leadership once `to` has caught up, pausing appends for at most one election
+    /// timeout. Does nothing on a non-leader or if `to` is not another voter.
     pub fn transfer(&mut self, now: u64, to: i32) {
         self.now = self.now.max(now);
         let until = self.now + self.timing.election_timeout_ms;
@@ -328,7 +328,7 @@ impl Raft {
         }
     }
 
-    /// Hands over to the voter that is furthest; does nothing when this replica does not lead.
+    /// Transfers leadership to the most up-to-date voter. Does nothing on a non-leader.
     pub fn resign(&mut self, now: u64) {
         self.now = self.now.max(now);
         if matches!(self.role, Role::Leader(_)) {
@@ -352,7 +352,7 @@ impl Raft {
             return self.answer(from.id, id, answer);
         }
         self.note_progress(from, offset);
-        // A newer fetch replaces what its sender waits for; the old one is given up.
+        // A new fetch replaces the sender's parked one.
         let wait = u64::from(max_wait_ms).min(self.timing.fetch_max_wait_ms);
         let until = self.now + wait;
         let max_bytes = (max_bytes as usize).min(MAX_FETCH_BYTES);
@@ -367,7 +367,7 @@ impl Raft {
         }
     }
 
-    /// What to answer when the fetcher's log does not end within this one.
+    /// Returns the response for a fetcher whose log does not end within this one.
     fn not_of_this_log(&mut self, offset: u64, last_epoch: i32) -> Option<Fetched> {
         let snapshot = self.log.snapshot();
         let whole = Fetched::Snapshot { offset: snapshot.offset, epoch: snapshot.epoch };
@@ -400,7 +400,7 @@ impl Raft {
         Answer::Fetch { offset, last_epoch, high_watermark: self.high_watermark, fetched }
     }
 
-    /// Answers the fetches for which there is something new, and those that waited for long enough.
+    /// Completes parked fetches that have new data or have timed out.
     pub(super) fn wake_parked(&mut self) {
         let (now, end, high_watermark) = (self.now, self.log.end(), self.high_watermark);
         let Some(leadership) = self.leadership_mut() else { return };
@@ -421,7 +421,7 @@ impl Raft {
         }
     }
 
-    /// Answers those of a set that wait for something new at once: who is there fetches again.
+    /// Completes the parked fetches of `voters` immediately, so that live ones fetch again.
     pub(super) fn answer_parked(&mut self, voters: &VoterSet) {
         let now = self.now;
         if let Some(leadership) = self.leadership_mut() {

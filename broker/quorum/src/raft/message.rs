@@ -1,7 +1,7 @@
-//! What replicas of the metadata log say to each other.
+//! Raft messages between metadata replicas.
 //!
-//! The names and meanings are those of Kafka's Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch and FetchSnapshot (KIP-595,
-//! KIP-853, KIP-996), the form is our own ([`Request::to_bytes`]).
+//! They mirror Kafka's Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch and FetchSnapshot (KIP-595,
+//! KIP-853, KIP-996), with a custom encoding ([`Request::to_bytes`]).
 
 use std::sync::Arc;
 
@@ -15,24 +15,25 @@ use crate::log::Frame;
 /// A request of one replica to another.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Request {
-    /// The sender's cluster; another cluster's request is refused.
+    /// The sender's cluster id. A mismatch is rejected.
     pub cluster_id: Arc<str>,
     /// The sender.
     pub from: Voter,
-    /// Directory id of the replica that is meant; zero when the sender does not know it or does not care.
+    /// The recipient's directory id, or zero if unknown or irrelevant.
     pub to_directory: Uuid,
-    /// The sender's epoch (in a [`Call::Vote`] that is no pre-vote: the epoch that it wants to lead).
+    /// The sender's epoch or, in a [`Call::Vote`] other than a pre-vote, the epoch it wants to
+    /// lead.
     pub epoch: i32,
-    /// What is asked for.
+    /// The request body.
     pub call: Call,
 }
 
-/// What a [`Request`] asks for.
+/// The body of a [`Request`].
 #[derive(Debug, Clone, PartialEq)]
 pub enum Call {
     /// A vote for the sender.
     Vote {
-        /// Only asks whether it would be given; nothing changes at the receiver (KIP-996).
+        /// Whether this is a pre-vote, which has no effect on the receiver (KIP-996).
         pre_vote: bool,
         /// Epoch of the sender's last frame.
         last_epoch: i32,
@@ -41,9 +42,9 @@ pub enum Call {
     },
     /// The sender leads `epoch`.
     BeginEpoch,
-    /// The sender leads `epoch` no longer.
+    /// The sender resigns from `epoch`.
     EndEpoch {
-        /// Who should take over, the best first.
+        /// Successors in order of preference.
         preferred: Vec<i32>,
     },
     /// Frames from an offset on; everything before it is durable at the sender.
@@ -52,11 +53,11 @@ pub enum Call {
         offset: u64,
         /// Epoch of the sender's last frame.
         last_epoch: i32,
-        /// The most bytes of frames to send; one frame is always sent.
+        /// Maximum bytes to return. At least one frame is always sent.
         max_bytes: u32,
-        /// How long to wait for something new, in milliseconds.
+        /// Maximum time to wait for new data, in milliseconds.
         max_wait_ms: u32,
-        /// What the sender knows to be committed: an answer is worth while when the leader knows more.
+        /// The sender's high watermark. The leader responds early if it has a higher one.
         high_watermark: u64,
     },
     /// A part of a snapshot.
@@ -67,77 +68,77 @@ pub enum Call {
         snapshot_epoch: i32,
         /// First byte wanted.
         position: u64,
-        /// The most bytes.
+        /// Maximum bytes to return.
         max_bytes: u32,
     },
 }
 
-/// The answer to a [`Request`]. Whoever answers says what it knows of the leader.
+/// The response to a [`Request`], including the responder's view of the leader.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Response {
-    /// Who answers.
+    /// The responder.
     pub from: Voter,
     /// Its epoch.
     pub epoch: i32,
-    /// The leader of that epoch, when it knows.
+    /// The leader of that epoch, if known.
     pub leader: Option<i32>,
-    /// What it answers.
+    /// The response body.
     pub answer: Answer,
 }
 
-/// What a [`Response`] says.
+/// The body of a [`Response`].
 #[derive(Debug, Clone, PartialEq)]
 pub enum Answer {
-    /// To [`Call::Vote`].
+    /// Response to [`Call::Vote`].
     Vote {
-        /// As asked.
+        /// Echoed from the request.
         pre_vote: bool,
-        /// Whether the sender has the vote.
+        /// Whether the vote is granted.
         granted: bool,
     },
-    /// To [`Call::BeginEpoch`] and [`Call::EndEpoch`].
+    /// Response to [`Call::BeginEpoch`] and [`Call::EndEpoch`].
     Noted,
-    /// To [`Call::Fetch`].
+    /// Response to [`Call::Fetch`].
     Fetch {
-        /// As asked.
+        /// Echoed from the request.
         offset: u64,
-        /// As asked.
+        /// Echoed from the request.
         last_epoch: i32,
-        /// What the leader knows to be committed.
+        /// The leader's high watermark.
         high_watermark: u64,
-        /// What was found.
+        /// The fetch result.
         fetched: Fetched,
     },
-    /// To [`Call::FetchSnapshot`].
+    /// Response to [`Call::FetchSnapshot`].
     Snapshot {
-        /// As asked.
+        /// Echoed from the request.
         offset: u64,
-        /// As asked.
+        /// Echoed from the request.
         snapshot_epoch: i32,
-        /// As asked.
+        /// Echoed from the request.
         position: u64,
         /// Bytes of the whole snapshot.
         total_bytes: u64,
         /// Bytes from `position` on; empty only at the end.
         bytes: Bytes,
     },
-    /// The request was not served.
+    /// The request was rejected.
     Refused(Refusal),
 }
 
-/// What a leader answers to a fetch.
+/// The result of a fetch.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Fetched {
-    /// Frames, the first at the offset that was asked for; none when there is nothing new.
+    /// Frames starting at the requested offset. Empty if there is no new data.
     Frames(Vec<Frame>),
-    /// The fetcher's log is another one: in the leader's log the last epoch that is not above the fetcher's ends here.
+    /// The fetcher's log diverges from the leader's.
     Diverging {
-        /// That epoch.
+        /// The leader's latest epoch that is not above the fetcher's.
         epoch: i32,
-        /// Where it ends.
+        /// That epoch's end offset.
         end_offset: u64,
     },
-    /// The leader has no frames from there on any more, but this snapshot.
+    /// The requested frames were compacted into this snapshot.
     Snapshot {
         /// Offset of the snapshot.
         offset: u64,
@@ -146,25 +147,25 @@ pub enum Fetched {
     },
 }
 
-/// Why a request was not served.
+/// The reason for rejecting a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum Refusal {
     /// The sender belongs to another cluster.
     #[error("the request comes from another cluster")]
     OtherCluster,
-    /// The request is meant for another disk of this node, or this node never votes.
+    /// The directory id does not match, or this node never votes.
     #[error("the request is addressed to another replica")]
     OtherReplica,
-    /// The receiver leads nothing.
+    /// The receiver is not the leader.
     #[error("not the leader")]
     NotLeader,
-    /// The sender's epoch is over.
+    /// The sender's epoch is stale.
     #[error("the epoch is stale")]
     StaleEpoch,
-    /// The snapshot is not there, or no longer.
+    /// The snapshot does not exist.
     #[error("no such snapshot")]
     UnknownSnapshot,
-    /// The request makes no sense.
+    /// The request is invalid.
     #[error("the request is invalid")]
     Invalid,
 }

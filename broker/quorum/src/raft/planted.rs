@@ -1,32 +1,32 @@
-//! Bugs made on purpose, to see that the simulation finds them.
+//! Deliberate Raft bugs that the simulation must detect.
 
 use super::Raft;
 
-/// A known way to be wrong. Only there with the feature `planted`, and only when a test asks for it.
+/// An injected bug. Requires the `planted` feature and must be enabled by a test.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Planted {
     /// Epoch and vote are forgotten by a restart.
     VoteNotDurable,
-    /// A leader takes frames of an older epoch for committed because a majority has them.
+    /// A leader commits frames of an older epoch just because a majority has them.
     CommitOfOlderEpoch,
-    /// A follower cuts off what it knows to be committed.
+    /// A follower truncates committed frames.
     TruncateCommitted,
     /// An observer's fetches count towards the majority.
     ObserverCounted,
-    /// The voters are changed before the change before is committed.
+    /// A voter change starts before the previous one is committed.
     VoterChangeUncommitted,
-    /// A voter is its node id, whatever disk it stands on.
+    /// Voters are identified by node id alone.
     DirectoryIgnored,
-    /// A leader cuts its own log where a follower's parts from it.
+    /// A leader truncates its log where a follower diverges.
     LeaderTruncates,
-    /// A leader that has been replaced answers what it had been asked as if it still led.
+    /// A deposed leader completes pending requests as if it still led.
     StaleLeaderAnswers,
     /// A leader answers as soon as its own disk has the records.
     AcknowledgeBeforeMajority,
 }
 
 impl Planted {
-    /// All of them.
+    /// All injected bugs.
     pub const ALL: [Planted; 9] = [
         Planted::VoteNotDurable,
         Planted::CommitOfOlderEpoch,
@@ -41,7 +41,7 @@ impl Planted {
 }
 
 impl Raft {
-    /// With [`Planted::TruncateCommitted`]: where to cut instead of at `to`, so that something committed goes.
+    /// With [`Planted::TruncateCommitted`], lowers the truncation offset into committed data.
     pub(super) fn cut_committed(&mut self, to: u64) -> u64 {
         if !self.is_planted(Planted::TruncateCommitted) {
             return to;

@@ -1,17 +1,17 @@
-//! One voter joins or leaves (KIP-853).
+//! Adds or removes one voter (KIP-853).
 //!
-//! The new set counts from the moment in which it is appended. When no majority of it is there, neither it nor anything after
-//! it is ever committed, and the quorum stands still until a voter returns. So the leader first waits until a majority of the
-//! new set has fetched once more: a voter that died a moment ago does not, and neither does one that has never come. Of that
-//! one no disk is known, so no fetch and no vote counts as its own: it is absent like any other, and may stay in the set.
+//! A new set takes effect when appended. If a majority of it is offline, nothing commits until a
+//! voter returns. The leader therefore first waits for a fresh fetch from a majority of the new
+//! set, which excludes voters that just died or never started. A voter that never started has no
+//! known directory, so it counts as absent and may stay in the set.
 //!
-//! The log names the voters' disks: at the beginning of a cluster, and when a voter fetches for the first time.
+//! Records voters' directory ids in the log, at bootstrap and on their first fetch.
 //!
 //! Whether an observer would vote if it were a voter.
 //!
-//! A node that is no controller takes the metadata like every other and never votes: as a voter it would be one that is
-//! always missing. The leader asks observers that have caught up for a pre-vote. It changes nothing at the receiver, every
-//! version understands it, and who never votes says so.
+//! A non-controller replicates the metadata but never votes, so it must not become a voter. The
+//! leader probes caught-up observers with a pre-vote, which has no side effects, works in every
+//! version and is rejected by non-controllers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,16 +31,15 @@ pub(super) struct AskedChange {
     pub(super) change: VoterChange,
     /// Voters of the new set that have fetched since, or need not.
     pub(super) present: BTreeSet<Voter>,
-    /// When to give up.
     pub(super) until: u64,
 }
 
-/// What the leader knows of it.
+/// Whether an observer is known to be able to vote.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) enum Ability {
     #[default]
     Unknown,
-    /// Asked by a request with this id; asked again when there is no answer by then.
+    /// A probe is in flight and is retried after the deadline.
     Asked {
         id: u64,
         until: u64,
@@ -55,11 +54,11 @@ impl Raft {
         self.voters.changed_at().is_some_and(|offset| offset >= self.high_watermark)
     }
 
-    /// Changes the voters as soon as a majority of the new set is known to be there. [`Effect::VotersChanged`] says what came
-    /// of it, unless the leadership ends before.
+    /// Changes the voters once a majority of the new set is confirmed online. The result is
+    /// reported by [`Effect::VotersChanged`], unless leadership ends first.
     ///
     /// # Errors
-    /// See [`ChangeVotersError`]; nothing follows then.
+    /// See [`ChangeVotersError`]. No effect is emitted.
     pub fn change_voters(
         &mut self,
         now: u64,
@@ -67,7 +66,7 @@ impl Raft {
     ) -> Result<(), ChangeVotersError> {
         self.at(now);
         let next = match self.changed(change) {
-            // It may be started anew as a controller, so it is asked again.
+            // It may have restarted as a controller, so probe it again.
             Err(ChangeVotersError::NeverVotes(id)) => {
                 if let VoterChange::Add(voter) = change {
                     self.forget_ability(voter);
@@ -87,7 +86,7 @@ impl Raft {
         Ok(())
     }
 
-    /// The set with the change, if the leader may make it now.
+    /// Validates the change and returns the new set.
     fn changed(&self, change: VoterChange) -> Result<VoterSet, ChangeVotersError> {
         let set = self.voters.current();
         let Some(leadership) = self.leadership() else {
@@ -116,7 +115,7 @@ impl Raft {
         Ok(next)
     }
 
-    /// A new voter must have caught up, or the next commit would wait for it; and it must be one that votes.
+    /// Checks that a new voter can vote and has caught up, so that it does not stall commits.
     fn check_new_voter(
         &self,
         leadership: &Leadership,
@@ -135,7 +134,7 @@ impl Raft {
             && self.now.saturating_sub(progress.last_fetch_ms) <= self.timing.fetch_timeout_ms
     }
 
-    /// A replica has just fetched.
+    /// Records a fetch for the pending voter change.
     pub(super) fn note_presence(&mut self, replica: Voter) {
         let near = self.progress_of(replica).is_some_and(|progress| self.is_near(progress));
         let leadership = self.leadership_mut().filter(|_| near);
@@ -145,7 +144,7 @@ impl Raft {
         }
     }
 
-    /// Makes the change that waits when enough voters are there, and gives it up when its time is over.
+    /// Applies the pending change once enough voters are online, or fails it on timeout.
     pub(super) fn try_change(&mut self) {
         let Some(AskedChange { change, present, until }) =
             self.leadership_mut().and_then(|leadership| leadership.change.take())
@@ -177,14 +176,14 @@ impl Raft {
         false
     }
 
-    /// Appends a set of voters, which counts from now on; gives the offset at which it is committed.
+    /// Appends a voter set, effective immediately, and returns its commit offset.
     pub(super) fn append_voters(&mut self, set: &VoterSet) -> Option<u64> {
         let voters = set.iter().collect();
         self.append_records(vec![MetadataRecord::Voters { voters }]).ok()
     }
 
-    /// The voters of a new cluster, which its first leader writes with its first frame. It names the disks that elected it, a
-    /// majority: from now on only disks that the log names count.
+    /// Builds the voter record for a new cluster's first frame. It names the majority of
+    /// directories that elected the leader. From then on, only recorded directories count.
     pub(super) fn first_voters(&self, votes: &BTreeMap<i32, Uuid>) -> MetadataRecord {
         let named = |voter: Voter| match votes.get(&voter.id) {
             Some(&directory_id) if voter.directory_id.is_zero() => Voter { directory_id, ..voter },
@@ -193,8 +192,9 @@ impl Raft {
         MetadataRecord::Voters { voters: self.voters.current().iter().map(named).collect() }
     }
 
-    /// Writes down directory ids that became known by fetches. That is a change of the voters like any other, since a voter
-    /// whose disk is not known counts as missing: one at a time, and only after the leader has committed in its epoch.
+    /// Records directory ids learned from fetches. A voter with an unknown directory counts as
+    /// absent, so this is a regular voter change: one at a time, after the leader has committed in
+    /// its epoch.
     pub(super) fn fill_directories(&mut self) {
         if !self.is_active() || self.is_changing_voters() {
             return;
@@ -213,7 +213,7 @@ impl Raft {
         }
     }
 
-    /// Asks an observer that could be made a voter.
+    /// Probes an observer that could become a voter.
     pub(super) fn ask_ability(&mut self, replica: Voter) {
         if self.voters.current().directory(replica.id).is_some() {
             return;
@@ -231,7 +231,7 @@ impl Raft {
         }
     }
 
-    /// Takes the answer to that question.
+    /// Handles the probe's response.
     pub(super) fn learn_ability(&mut self, from: Voter, id: u64, answer: &Answer) {
         let ability = match answer {
             Answer::Vote { .. } => Ability::Votes,
@@ -244,7 +244,7 @@ impl Raft {
         }
     }
 
-    /// Forgets the answer: the node may have been started anew as a controller.
+    /// Discards the result, since the node may have restarted as a controller.
     pub(super) fn forget_ability(&mut self, replica: Voter) {
         self.set_ability(replica, Ability::Unknown);
     }

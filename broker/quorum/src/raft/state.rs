@@ -14,16 +14,16 @@ use super::view::{LogView, VoterHistory};
 use super::voters::Voter;
 use super::{Timing, lead};
 
-/// What must be durable before anything is said that rests on it.
+/// State that must be durable before any message that depends on it is sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct HardState {
     /// The newest epoch that this replica knows of.
     pub epoch: i32,
-    /// Whom it voted for in that epoch.
+    /// The vote cast in that epoch.
     pub voted_for: Option<Voter>,
 }
 
-/// What a replica is from the start.
+/// Static configuration of a replica.
 #[derive(Debug, Clone)]
 pub struct RaftConfig {
     /// This replica.
@@ -32,17 +32,16 @@ pub struct RaftConfig {
     pub is_voter: bool,
     /// Its cluster.
     pub cluster_id: Arc<str>,
-    /// How long to wait for what.
+    /// Timeouts and intervals.
     pub timing: Timing,
-    /// Whom to ask for the leader, besides the voters.
+    /// Additional nodes for leader discovery.
     pub contacts: Vec<i32>,
-    /// The most bytes of frames to fetch at once; at most [`super::MAX_FETCH_BYTES`].
+    /// Maximum bytes per fetch, at most [`super::MAX_FETCH_BYTES`].
     pub max_fetch_bytes: usize,
-    /// Spreads timeouts.
+    /// Seed for timeout jitter.
     pub seed: u64,
 }
 
-/// What a replica is at the moment.
 #[derive(Debug, Clone)]
 pub(super) enum Role {
     /// Knows no leader.
@@ -52,9 +51,8 @@ pub(super) enum Role {
     },
     /// Asks for votes.
     Campaign {
-        /// Only asks whether it would get them.
         pre_vote: bool,
-        /// Who said yes, and from which disk.
+        /// The node and directory ids of granted votes.
         granted: BTreeMap<i32, Uuid>,
         rejected: BTreeSet<i32>,
         /// When to try again.
@@ -63,15 +61,14 @@ pub(super) enum Role {
     /// Fetches from the leader.
     Follower {
         leader: i32,
-        /// When the leader counts as gone.
+        /// The fetch timeout deadline.
         gone_at: u64,
     },
-    /// Leads.
     Leader(Box<Leadership>),
 }
 
-/// The engine. Every method takes the time in milliseconds of a clock that never runs backwards, and leaves what is to be
-/// done in [`Raft::take_effects`].
+/// The Raft state machine. Methods take monotonic time in milliseconds and queue their effects for
+/// [`Raft::take_effects`].
 #[derive(Debug, Clone)]
 pub struct Raft {
     pub(super) me: Voter,
@@ -89,7 +86,7 @@ pub struct Raft {
     pub(super) high_watermark: u64,
     pub(super) role: Role,
     pub(super) fetcher: Fetcher,
-    /// The epoch whose leader was silent for too long, or said that it leads no more: what others say of it is old.
+    /// The epoch whose leader timed out or resigned. Peers' hints about it are stale.
     pub(super) lost_epoch: Option<i32>,
     pub(super) now: u64,
     pub(super) next_id: u64,
@@ -99,7 +96,7 @@ pub struct Raft {
 }
 
 impl Raft {
-    /// A replica with this state and log. It leads nothing and follows nobody; [`Raft::tick`] is due at once.
+    /// Creates an unattached replica. [`Raft::tick`] is due immediately.
     pub fn new(
         config: RaftConfig,
         hard: HardState,
@@ -107,7 +104,7 @@ impl Raft {
         voters: VoterHistory,
         now: u64,
     ) -> Self {
-        // A frame of a newer epoch than the state's: the state was written before it, so this is an old folder.
+        // The state is written before frames, so a newer epoch in the log means an old directory.
         let epoch = hard.epoch.max(log.last_epoch());
         let voted_for = hard.voted_for.filter(|_| epoch == hard.epoch);
         let mut random = Random::new(config.seed ^ (config.me.id as u64).rotate_left(32));
@@ -134,20 +131,20 @@ impl Raft {
             #[cfg(feature = "planted")]
             planted: None,
         };
-        // Who votes alone need not wait for others.
+        // A sole voter need not wait.
         if !(raft.can_campaign() && raft.voters.current().len() == 1) {
             raft.role = Role::Unattached { election_at: now + raft.election_timeout() };
         }
         raft
     }
 
-    /// Makes a known mistake from here on.
+    /// Injects a bug.
     #[cfg(feature = "planted")]
     pub fn plant(&mut self, planted: super::Planted) {
         self.planted = Some(planted);
     }
 
-    /// More nodes to ask for the leader; beyond [`super::MAX_CONTACTS`] those that were added first are forgotten.
+    /// Adds nodes for leader discovery, evicting the oldest beyond [`super::MAX_CONTACTS`].
     pub fn add_contacts(&mut self, ids: impl IntoIterator<Item = i32>) {
         for id in ids {
             if !self.contacts.contains(&id) {
@@ -158,22 +155,22 @@ impl Raft {
         self.contacts.drain(..surplus);
     }
 
-    /// What is to be done, in order.
+    /// Drains the pending effects in order.
     pub fn take_effects(&mut self) -> Vec<Effect> {
         std::mem::take(&mut self.effects)
     }
 
-    /// What must be durable before any effect is seen outside.
+    /// Returns the state that must be durable before any effect becomes visible.
     pub fn hard_state(&self) -> HardState {
         self.hard
     }
 
-    /// This replica.
+    /// Returns this replica's identity.
     pub fn me(&self) -> Voter {
         self.me
     }
 
-    /// The leader, when it is known.
+    /// Returns the leader, if known.
     pub fn leader(&self) -> Option<i32> {
         match &self.role {
             Role::Follower { leader, .. } => Some(*leader),
@@ -182,32 +179,32 @@ impl Raft {
         }
     }
 
-    /// The newest time that was given.
+    /// Returns the latest time passed in.
     pub fn now(&self) -> u64 {
         self.now
     }
 
-    /// The newest epoch.
+    /// Returns the current epoch.
     pub fn epoch(&self) -> i32 {
         self.hard.epoch
     }
 
-    /// Everything before this offset is committed.
+    /// Returns the offset before which everything is committed.
     pub fn high_watermark(&self) -> u64 {
         self.high_watermark
     }
 
-    /// The log's shape.
+    /// Returns the log index.
     pub fn log(&self) -> &LogView {
         &self.log
     }
 
-    /// Who votes, and did.
+    /// Returns the voter history.
     pub fn voters(&self) -> &VoterHistory {
         &self.voters
     }
 
-    /// When [`Raft::tick`] is due at the latest.
+    /// Returns the deadline for the next [`Raft::tick`].
     pub fn deadline(&self) -> u64 {
         let role = match &self.role {
             Role::Unattached { election_at } | Role::Campaign { election_at, .. } => {
@@ -219,7 +216,7 @@ impl Raft {
         role.max(self.now)
     }
 
-    /// Time has passed.
+    /// Processes expired timers.
     pub fn tick(&mut self, now: u64) {
         self.at(now);
         match &self.role {
@@ -238,7 +235,7 @@ impl Raft {
         self.poll_fetch();
     }
 
-    /// Takes another replica's request; `from` is who sent it.
+    /// Handles a request from node `from`.
     pub fn request(&mut self, now: u64, from: i32, id: u64, request: &Request) {
         self.at(now);
         if request.cluster_id != self.cluster_id {
@@ -275,7 +272,7 @@ impl Raft {
         self.poll_fetch();
     }
 
-    /// Takes the answer to a request of this replica.
+    /// Handles a response.
     pub fn response(&mut self, now: u64, from: i32, id: u64, response: Response) {
         self.at(now);
         let other = response.answer == Answer::Refused(Refusal::OtherCluster);
@@ -299,7 +296,7 @@ impl Raft {
         self.durable_end == self.log.end()
     }
 
-    /// Everything that was appended is on disk.
+    /// Reports that all appended frames are durable.
     pub fn persisted(&mut self, now: u64) {
         self.at(now);
         self.durable_end = self.log.end();
@@ -313,7 +310,7 @@ impl Raft {
         self.poll_fetch();
     }
 
-    /// The log was compacted.
+    /// Reports that the log was compacted.
     pub fn compacted(&mut self, start: u64, snapshot: crate::log::SnapshotId) {
         self.log.compacted(start, snapshot);
         self.voters.compacted(start);
@@ -328,14 +325,14 @@ impl Raft {
         self.is_voter && self.is_counted(self.me)
     }
 
-    /// A node that never leads votes all the same once it is a voter: without its vote nobody might ever lead again.
+    /// A node in the voter set votes even if it never leads, or elections could fail permanently.
     pub(super) fn may_vote(&self) -> bool {
         self.is_voter || (self.voters.in_log() && self.is_counted(self.me))
     }
 
-    /// Whether a replica's votes and fetches count: the newest set of voters names its node *and* its disk. A voter whose
-    /// disk the log does not name yet counts for nothing: any disk could claim to be its. Only while the log names no
-    /// voters at all (the cluster begins) node ids are enough, because nothing is committed that a disk could have lost.
+    /// Returns whether the latest voter set has the replica's node *and* directory id. Without a
+    /// recorded directory, any disk could claim to be the voter. Node ids suffice only during
+    /// bootstrap, when there is no committed data to lose.
     pub(super) fn is_counted(&self, replica: Voter) -> bool {
         self.voters.current().directory(replica.id).is_some_and(|named| {
             named == replica.directory_id
@@ -344,7 +341,7 @@ impl Raft {
         })
     }
 
-    /// Whether the log names no voters yet, so that those of the configuration vote.
+    /// Returns whether the log names no voters yet, so the configured ones apply.
     pub(super) fn is_founding(&self) -> bool {
         !self.voters.in_log()
     }
@@ -382,7 +379,7 @@ impl Raft {
         self.answer(to, id, Answer::Refused(refusal));
     }
 
-    /// A newer epoch: nothing was promised in it yet.
+    /// Enters a newer epoch and clears the vote.
     pub(super) fn enter_epoch(&mut self, epoch: i32) {
         if epoch > self.hard.epoch {
             self.hard = HardState { epoch, voted_for: None };
@@ -399,7 +396,7 @@ impl Raft {
         self.change_role(epoch, Role::Follower { leader, gone_at });
     }
 
-    /// The leader was silent for too long.
+    /// Handles a fetch timeout.
     fn lose_leader(&mut self) {
         self.lost_epoch = Some(self.hard.epoch);
         if self.can_campaign() {
@@ -409,7 +406,7 @@ impl Raft {
         }
     }
 
-    /// `votes`: who elected this replica, and from which disks.
+    /// Becomes leader. `votes` holds the node and directory ids that elected it.
     pub(super) fn become_leader(&mut self, votes: &BTreeMap<i32, Uuid>) {
         let leadership = Leadership::new(self.now, self.log.end(), &self.timing);
         self.change_role(self.hard.epoch, Role::Leader(Box::new(leadership)));
@@ -456,7 +453,7 @@ impl Raft {
         }
     }
 
-    /// What the leader knows of every replica that fetches.
+    /// Returns the progress of every fetching replica.
     pub fn replicas(&self) -> impl Iterator<Item = (&Voter, &lead::Progress)> {
         static NONE: BTreeMap<Voter, lead::Progress> = BTreeMap::new();
         self.leadership().map_or(&NONE, |leadership| &leadership.replicas).iter()

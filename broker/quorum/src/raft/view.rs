@@ -1,4 +1,4 @@
-//! What the engine knows of the log: where frames begin and of which epoch they are. [`LogView`], [`VoterHistory`].
+//! The engine's view of the log: [`LogView`] and [`VoterHistory`].
 
 use std::collections::VecDeque;
 
@@ -6,7 +6,7 @@ use super::voters::{Voter, VoterSet};
 use crate::log::{Frame, SnapshotId};
 use crate::record::MetadataRecord;
 
-/// The frames' places, without their content.
+/// The offsets and epochs of the frames, without their contents.
 #[derive(Debug, Clone, Default)]
 pub struct LogView {
     /// First offset that is in the log.
@@ -43,7 +43,7 @@ impl LogView {
         self.frames.back().map_or(self.snapshot.epoch, |(_, epoch)| *epoch)
     }
 
-    /// Epoch of the frame before the first one; `None` when that is not known any more.
+    /// Returns the epoch just before the log start, if known.
     fn start_epoch(&self) -> Option<i32> {
         match self.start {
             0 => Some(0),
@@ -52,7 +52,7 @@ impl LogView {
         }
     }
 
-    /// Epoch of the frame that ends at `offset`; `None` when no frame does, or it is not known any more.
+    /// Returns the epoch of the frame that ends at `offset`, if known.
     pub(super) fn epoch_before(&self, offset: u64) -> Option<i32> {
         if offset == self.end && !self.frames.is_empty() {
             return Some(self.last_epoch());
@@ -64,13 +64,13 @@ impl LogView {
         self.frames.get(index.checked_sub(1)?).map(|(_, epoch)| *epoch)
     }
 
-    /// Whether frames from `offset` on are all here, and what is before them is known.
+    /// Returns whether the log has all frames from `offset` and knows the preceding epoch.
     pub(super) fn reaches_back_to(&self, offset: u64) -> bool {
         offset > self.start || (offset == self.start && self.start_epoch().is_some())
     }
 
-    /// The last epoch that is not above `epoch`, and the offset after its last frame; `None` when that is before the
-    /// beginning of the log.
+    /// The last epoch that is not above `epoch`, and the offset after its last frame; `None` when
+    /// that is before the beginning of the log.
     pub(super) fn end_of(&self, epoch: i32) -> Option<(i32, u64)> {
         let after = self.frames.partition_point(|(_, of)| *of <= epoch);
         let end = self.frames.get(after).map_or(self.end, |(first, _)| *first);
@@ -80,10 +80,9 @@ impl LogView {
         }
     }
 
-    /// Up to where this log may be the same as the leader's, in which the last epoch that is not above this log's last one is
-    /// `epoch` and ends at `end_offset`. Of an epoch that both have, they have the same frames up to the shorter end, because an
-    /// epoch has one leader, which only appends. Of an epoch that the leader does not have, nothing is the same: what remains are
-    /// the epochs before.
+    /// Returns the end of the prefix that may match the leader's log, given its diverging `epoch`
+    /// and `end_offset`. An epoch has one append-only leader, so a shared epoch matches up to the
+    /// shorter end. Epochs that the leader lacks are dropped entirely.
     pub(super) fn common_end(&self, epoch: i32, end_offset: u64) -> u64 {
         let end = match self.end_of(epoch) {
             Some((own, own_end)) if own == epoch => own_end.min(end_offset),
@@ -124,7 +123,7 @@ impl LogView {
     }
 }
 
-/// The voters at every offset: those of the newest record count, committed or not (KIP-853).
+/// The voter set at each offset. The latest record applies even if uncommitted (KIP-853).
 #[derive(Debug, Clone, Default)]
 pub struct VoterHistory {
     base: VoterSet,
@@ -134,36 +133,36 @@ pub struct VoterHistory {
 }
 
 impl VoterHistory {
-    /// The voters at the beginning of the log: of the snapshot, or else of the configuration.
+    /// Creates a history from the snapshot's voters, or else the configured ones.
     pub fn new(snapshot: Option<VoterSet>, configured: VoterSet) -> Self {
         let base_in_log = snapshot.is_some();
         Self { base: snapshot.unwrap_or(configured), base_in_log, changes: Vec::new() }
     }
 
-    /// The voters now.
+    /// Returns the current voters.
     pub fn current(&self) -> &VoterSet {
         self.changes.last().map_or(&self.base, |(_, set)| set)
     }
 
-    /// Whether this replica alone has voted since the beginning.
+    /// Returns whether `only` has always been the sole voter.
     pub(crate) fn has_always_been(&self, only: Voter) -> bool {
         let mut sets = std::iter::once(&self.base).chain(self.changes.iter().map(|(_, set)| set));
         sets.all(|set| set.len() == 1 && set.contains(only))
     }
 
-    /// Whether the log has named voters, and never another one than this replica.
+    /// Returns whether the log has voter records and all name just `only`.
     pub(crate) fn names_only(&self, only: Voter) -> bool {
         let base = self.base_in_log.then_some(&self.base);
         let mut sets = base.into_iter().chain(self.changes.iter().map(|(_, set)| set));
         self.in_log() && sets.all(|set| set.len() == 1 && set.contains(only))
     }
 
-    /// Offset of the record that named them.
+    /// Returns the offset of the latest voter record.
     pub(super) fn changed_at(&self) -> Option<u64> {
         self.changes.last().map(|(offset, _)| *offset)
     }
 
-    /// What the records before `offset` name; `None` when they name none.
+    /// Returns the last voter set recorded before `offset`.
     pub(crate) fn before(&self, offset: u64) -> Option<&VoterSet> {
         let newest = self.changes.iter().rev().find(|(at, _)| *at < offset);
         newest.map(|(_, set)| set).or_else(|| self.base_in_log.then_some(&self.base))
@@ -174,7 +173,7 @@ impl VoterHistory {
         self.base_in_log || !self.changes.is_empty()
     }
 
-    /// Takes note of the voters that a frame at the end of the log names.
+    /// Records any voter set in an appended frame.
     pub(crate) fn take(&mut self, frame: &Frame) {
         for (record, offset) in frame.records().iter().zip(frame.first_offset()..) {
             if let MetadataRecord::Voters { voters } = record {

@@ -1,9 +1,9 @@
-//! May these brokers stop now? A pure question to the metadata and the quorum's state; it is asked of the active
-//! controller, and whoever cannot be asked has not said yes.
+//! Checks whether brokers can be stopped safely, as a pure function of metadata and quorum state.
+//! The active controller evaluates it, and no response means unsafe.
 //!
-//! The rule: with them gone, each of their partitions still has its minimum of in-sync replicas, and the quorum still has a
-//! majority that keeps up. What cannot be helped (a partition with one replica, with a minimum as large as its number of
-//! replicas, or without a leader until an unclean election) is named, but does not say no: it would say so for ever.
+//! Without the brokers, each partition must keep its minimum ISR and the quorum a caught-up
+//! majority. Unavoidable outages are reported but do not block, since waiting cannot help: a single
+//! replica, a minimum equal to the replica count, or a partition that needs an unclean election.
 
 use std::collections::BTreeMap;
 
@@ -12,25 +12,26 @@ use protocol::Str;
 use crate::image::{MetadataImage, PartitionImage, TopicImage};
 use crate::node::{QuorumStatus, ReplicaStatus};
 
-/// Reasons that are listed at most: the first ones are enough to act on.
+/// Maximum number of reasons listed.
 pub const MAX_REASONS: usize = 100;
-/// A voter that is further behind than so many records does not count as one that keeps up.
+/// Maximum lag, in records, of a caught-up voter.
 const MAX_LAG: u64 = 1_000;
-/// A voter that has not fetched for so long does not count either: one that has died is not behind at first. Voters fetch twice a second.
+/// Maximum time since a voter's last fetch, as a dead one shows no lag at first. Voters fetch twice
+/// per second.
 const MAX_SILENCE_MS: u64 = 3_000;
 
-/// The answer.
+/// The result of the check.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Verdict {
-    /// Why not; empty: they may stop.
+    /// The blocking reasons. Empty if the brokers may stop.
     pub reasons: Vec<Reason>,
-    /// What will be unavailable meanwhile, whatever is done.
+    /// Outages that waiting cannot prevent.
     pub unavoidable: Vec<Reason>,
-    /// How many partitions each of them leads.
+    /// The number of partitions that each broker leads.
     pub leaders: BTreeMap<i32, usize>,
 }
 
-/// One thing that says no.
+/// A reason not to stop the brokers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Reason {
     /// A partition would have too few in-sync replicas.
@@ -46,12 +47,11 @@ pub enum Reason {
     },
     /// The quorum would have no majority.
     Quorum {
-        /// Voters that keep up and would be left.
+        /// Caught-up voters that would remain.
         left: usize,
         /// Voters needed.
         needed: usize,
     },
-    /// The broker is not one of the cluster.
     UnknownBroker(i32),
 }
 
@@ -70,7 +70,7 @@ impl std::fmt::Display for Reason {
     }
 }
 
-/// Whether `brokers` may stop together. `min_isr` gives a partition's minimum.
+/// Checks whether `brokers` may stop together. `min_isr` returns a partition's minimum ISR.
 pub fn may_stop(
     image: &MetadataImage,
     quorum: &QuorumStatus,
@@ -113,9 +113,9 @@ fn look_at(
         return;
     }
     let reason = Reason::Partition { topic: topic.name.clone(), partition: index, left, min };
-    // One broker at a time is as gentle as it gets.
+    // Stopping a single broker is the least disruptive option.
     let possible = partition.replicas.len() - if brokers.len() == 1 { 1 } else { going };
-    // A replica that is behind can catch up: that is worth waiting for.
+    // Wait for a lagging replica, since it can catch up.
     let helpless = brokers.len() == 1 && possible < min && left >= possible;
     let of = if helpless || partition.is_unelectable() {
         &mut verdict.unavoidable
@@ -128,7 +128,7 @@ fn look_at(
 fn quorum_says_no(quorum: &QuorumStatus, brokers: &[i32]) -> Option<Reason> {
     let voters = &quorum.voters;
     let touched = voters.iter().any(|voter| brokers.contains(&voter.id));
-    // A quorum of one or two has no spare voter: its stop cannot be helped.
+    // A quorum of one or two has no spare voter, so the outage is unavoidable.
     if !touched || (voters.len() < 3 && brokers.len() == 1) {
         return None;
     }

@@ -59,14 +59,14 @@ fn one_of_three_may_stop_while_all_are_in_sync() {
 }
 
 #[test]
-fn a_recovery_is_left_alone() {
+fn does_not_interrupt_recovery() {
     let image = image(&[0, 1, 2], &[(&[0, 1, 2], &[0, 1])]);
     assert_eq!(may_stop(&image, &quorum(&ALL), &[0], |_, _| 2).reasons.len(), 1);
     assert_eq!(may_stop(&image, &quorum(&ALL), &[2], |_, _| 2).reasons, [], "it is out already");
 }
 
 #[test]
-fn what_cannot_be_helped_says_nothing() {
+fn unavoidable_outage_does_not_block() {
     let image = image(&[0, 1], &[(&[0], &[0]), (&[0, 1], &[0, 1])]);
     let verdict = may_stop(&image, &quorum(&ALL[..2]), &[0], |_, p| p.replicas.len());
     assert_eq!((verdict.reasons.len(), verdict.unavoidable.len()), (0, 2));
@@ -83,9 +83,9 @@ fn a_replica_that_can_catch_up_is_waited_for() {
     assert_eq!((verdict.reasons.len(), verdict.unavoidable.len()), (0, 1));
 }
 
-/// Nobody is in sync, and nobody would be if it were waited for.
+/// The ISR is empty, and waiting would not change that.
 #[test]
-fn a_partition_that_only_an_unclean_election_helps_holds_up_no_restart() {
+fn unelectable_partition_does_not_block_restart() {
     let lost = image(&[0, 1, 2], &[(&[0, 1, 2], &[])]);
     for brokers in [&[0][..], &[0, 1]] {
         let verdict = may_stop(&lost, &quorum(&[]), brokers, |_, _| 2);
@@ -106,7 +106,7 @@ fn voters_that_lag_do_not_count() {
     assert_eq!(may_stop(&image, &unheard, &[2], |_, _| 1).reasons.len(), 1);
 }
 
-/// It has all records for as long as there are no new ones.
+/// A dead voter shows no lag while the log is idle.
 #[test]
 fn a_voter_that_has_died_does_not_count() {
     let image = image(&[0, 1, 2], &[]);
@@ -120,7 +120,7 @@ fn a_voter_that_has_died_does_not_count() {
 }
 
 #[test]
-fn a_set_takes_no_more_voters_than_the_quorum_can_spare() {
+fn stopping_several_brokers_preserves_quorum() {
     let image = image(&[0, 1, 2, 3, 4, 5, 6], &[]);
     let of = |voters: i32| -> Vec<_> { (0..voters).map(|id| (id, Some(5_000))).collect() };
     let needs = |voters: i32, set: &[i32]| {
@@ -133,7 +133,7 @@ fn a_set_takes_no_more_voters_than_the_quorum_can_spare() {
         (5, &[0, 1, 2], 1),
         (3, &[0, 5, 6], 0),
         (3, &[0, 1], 1),
-        // What cannot be helped for one is still no reason to take others along.
+        // An unavoidable outage for one broker does not justify stopping more.
         (1, &[0], 0),
         (1, &[0, 5], 1),
         (2, &[1, 5], 1),
@@ -143,7 +143,7 @@ fn a_set_takes_no_more_voters_than_the_quorum_can_spare() {
 }
 
 #[test]
-fn a_set_of_a_rack_may_stop_where_replicas_are_spread_and_each_part_of_it_too() {
+fn any_subset_of_rack_may_stop_if_replicas_are_spread() {
     let spread = image(&[0, 1, 2, 3, 4, 5], &[(&[0, 2, 4], &[0, 2, 4]), (&[1, 3, 5], &[1, 3, 5])]);
     let may = |image: &MetadataImage, set: &[i32]| {
         may_stop(image, &quorum(&[]), set, |_, _| 2).reasons.is_empty()
@@ -157,7 +157,7 @@ fn a_set_of_a_rack_may_stop_where_replicas_are_spread_and_each_part_of_it_too() 
 }
 
 #[test]
-fn strangers_are_named() {
+fn reports_unknown_brokers() {
     let image = image(&[0], &[]);
     assert_eq!(may_stop(&image, &quorum(&ALL), &[9], |_, _| 1).reasons, [Reason::UnknownBroker(9)]);
 }

@@ -1,4 +1,4 @@
-//! Logs that are compacted, each replica's by itself.
+//! Tests for logs that each replica compacts independently.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -27,7 +27,6 @@ fn built(builder: BatchBuilder) -> Batch {
     Batch::parse(&builder.build().unwrap()).unwrap()
 }
 
-/// Node 1, with the log that is in a folder.
 fn open_in(dir: &Path, assignment: Assignment) -> Replica {
     let state = OpenState::default();
     let config = LogConfig::default();
@@ -51,7 +50,7 @@ fn write(leader: &mut Replica, batches: impl IntoIterator<Item = Batch>) {
     flush(leader);
 }
 
-/// Compacts all but the last record, which is written for that.
+/// Appends one record and compacts everything before it.
 fn compact(leader: &mut Replica, now_ms: i64) {
     leader.log_mut().roll(0).unwrap();
     write(leader, [built(keyed("last", Some("")))]);
@@ -95,7 +94,7 @@ fn newest(replica: &Replica) -> BTreeMap<Bytes, Bytes> {
     newest
 }
 
-/// Lets a follower take all that the leader has, however that has to be done.
+/// Catches the follower up, truncating or resetting as needed.
 fn follow(follower: &mut Replica, leader: &Replica, wall_ms: i64) {
     for _ in 0..20 {
         flush(follower);
@@ -131,9 +130,9 @@ fn follow(follower: &mut Replica, leader: &Replica, wall_ms: i64) {
     panic!("it does not come to the end");
 }
 
-/// `max.compaction.lag.ms`: the active segment is closed for it, and no record comes after it.
+/// `max.compaction.lag.ms` rolls the active segment, and no record follows.
 #[test]
-fn what_is_old_is_compacted_though_nothing_more_is_written() {
+fn compacts_idle_log() {
     let mut f = leader(rules(), &[1]);
     write(&mut f.replica, (0..3).map(|_| built(keyed("a", Some("1")))));
     f.replica.roll_after(10, 100).unwrap();
@@ -141,9 +140,10 @@ fn what_is_old_is_compacted_though_nothing_more_is_written() {
     assert!(f.replica.log().plan_compaction(RULES, stable, 100).is_some());
 }
 
-/// 1 was alone in sync. Its newest record of a key is lost by an unclean election, and the one before it is compacted away there.
+/// An unclean election loses node 1's latest record for a key after it compacted away the previous
+/// one.
 #[test]
-fn a_log_that_is_cut_into_what_it_was_compacted_for_gets_the_older_records_again() {
+fn truncation_into_compacted_range_refetches_older_records() {
     let (one, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let mut first = open_in(one.path(), assignment(1, 5, 0, &[1]));
     write(&mut first, [built(keyed("a", Some("old"))), built(keyed("b", Some("old")))]);
@@ -160,7 +160,7 @@ fn a_log_that_is_cut_into_what_it_was_compacted_for_gets_the_older_records_again
     assert_eq!(newest(&first), newest(&second));
 }
 
-/// A key is deleted and a transaction ends while a replica is off, and all that says so is compacted away. Then the replica comes back.
+/// Restarts a replica after a tombstone and a marker that it missed were compacted away.
 fn come_back(wall_ms: i64) -> (Replica, Replica) {
     let (one, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let mut leader = open_in(one.path(), assignment(1, 5, 0, &[1]));
@@ -185,20 +185,20 @@ fn come_back(wall_ms: i64) -> (Replica, Replica) {
 }
 
 #[test]
-fn a_replica_that_was_away_for_long_keeps_nothing_that_was_deleted_and_no_transaction() {
+fn long_downtime_leaves_no_deleted_records_or_open_transactions() {
     let (leader, follower) = come_back(i64::MAX);
     assert_eq!(newest(&follower), newest(&leader));
     assert_eq!(follower.last_stable().offset, leader.last_stable().offset);
 }
 
 #[test]
-fn a_replica_that_was_away_for_a_moment_goes_on_where_it_has_stopped() {
+fn resumes_after_short_downtime() {
     let (_, follower) = come_back(0);
     assert_eq!(&newest(&follower)[&b"a"[..]], "1");
 }
 
 #[test]
-fn a_replica_whose_filling_has_paused_for_long_keeps_nothing_that_was_deleted() {
+fn long_catch_up_pause_leaves_no_deleted_records() {
     let (one, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let mut leader = open_in(one.path(), assignment(1, 5, 0, &[1]));
     write(&mut leader, [built(keyed("a", Some("1")))]);
@@ -214,7 +214,7 @@ fn a_replica_whose_filling_has_paused_for_long_keeps_nothing_that_was_deleted() 
     for day in 0..4 {
         compact(&mut leader, day * DAY_MS);
     }
-    // Answers without records are no progress.
+    // Empty responses do not count as progress.
     flush(&mut follower);
     for half_day in 1..10 {
         let NextFetch::From(position) = follower.next_fetch() else { panic!("it fetches") };
@@ -225,9 +225,9 @@ fn a_replica_whose_filling_has_paused_for_long_keeps_nothing_that_was_deleted() 
     assert_eq!(newest(&follower), newest(&leader));
 }
 
-/// The end of a transaction may be among what is not committed yet. After a restart nobody knows where that one began.
+/// The uncommitted tail may end a transaction whose start is unknown after a restart.
 #[test]
-fn nothing_is_compacted_before_all_is_committed_that_the_log_was_opened_with() {
+fn compaction_waits_until_recovered_log_is_committed() {
     let (one, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let mut leader = open_in(one.path(), assignment(1, 5, 0, &[1]));
     write(&mut leader, [built(keyed("a", Some("1")))]);

@@ -1,4 +1,4 @@
-//! Up to where transactions are decided, on a leader and on its followers.
+//! Tests for the last stable offset on leaders and followers.
 
 use protocol::records::{TransactionMarker, batches};
 
@@ -27,7 +27,7 @@ impl Fixture {
         self.replica.last_stable().offset
     }
 
-    /// Takes all that a leader has, as a follower that is told this high watermark.
+    /// Replicates the leader's whole log with the given high watermark.
     fn copy(&mut self, leader: &Fixture, high_watermark: i64) {
         let NextFetch::From(position) = self.replica.next_fetch() else { panic!("it fetches") };
         let range = ReadRange { offset: position.offset, max_bytes: 100_000, min_one: true };
@@ -60,7 +60,7 @@ impl Fixture {
     }
 }
 
-/// A marker that counted when it was appended would let consumers past records whose end another leader does not know.
+/// Applying a marker on append would expose records whose outcome the next leader may not know.
 #[test]
 fn a_transaction_runs_until_its_marker_is_committed() {
     let mut f = leader(rules(), &[1, 2]);
@@ -74,7 +74,7 @@ fn a_transaction_runs_until_its_marker_is_committed() {
 }
 
 #[test]
-fn a_follower_knows_what_is_decided_and_what_a_cut_leaves_undecided() {
+fn follower_tracks_last_stable_offset_across_truncation() {
     let mut leader = leader(rules(), &[1, 2]);
     leader.write(&batch(1));
     leader.write(&transactional(7, 0));
@@ -86,7 +86,7 @@ fn a_follower_knows_what_is_decided_and_what_a_cut_leaves_undecided() {
     follower.copy(&leader, 4);
     assert_eq!((follower.mark(), follower.stable()), (4, 2));
 
-    // Another leader was elected that does not have the marker: the transaction runs again.
+    // The new leader lacks the marker, so the transaction is open again.
     let NextFetch::From(position) = follower.replica.next_fetch() else { panic!("it fetches") };
     let told = Divergence { epoch: 5, end_offset: 3 };
     let cut = follower.replica.diverged(&position, told).unwrap();
@@ -96,7 +96,7 @@ fn a_follower_knows_what_is_decided_and_what_a_cut_leaves_undecided() {
     let aborted = follower.replica.log().aborted_between(0, 4).run(false).unwrap().unwrap();
     assert_eq!(aborted, []);
 
-    // It leads itself, and ends the transactions.
+    // The replica becomes leader and ends the transactions.
     let _ = follower.replica.assign_with_eligible(assignment(1, 6, 1, &[1]), &[], 3);
     follower.write(&marker(8));
     assert_eq!(follower.stable(), 1);
@@ -107,7 +107,7 @@ fn a_follower_knows_what_is_decided_and_what_a_cut_leaves_undecided() {
     assert_eq!(aborted, [(8, 2), (7, 1)]);
 }
 
-/// Records before the log's start are gone, and with them what was undecided there.
+/// Undecided records before the log start no longer exist.
 #[test]
 fn the_last_stable_offset_is_not_before_the_start() {
     let mut f = leader(rules(), &[1]);
@@ -118,9 +118,9 @@ fn the_last_stable_offset_is_not_before_the_start() {
     assert_eq!(f.stable(), 1);
 }
 
-/// Each read looks for the first that is not decided: not among all that have ended since the producers' last snapshot.
+/// Otherwise every read would scan all transactions ended since the last producer snapshot.
 #[test]
-fn ends_that_are_committed_are_forgotten_when_a_log_is_opened() {
+fn drops_committed_transaction_ends_on_open() {
     let dir = tempfile::tempdir().unwrap();
     let open = || {
         let (config, state) = (LogConfig::default(), OpenState::default());

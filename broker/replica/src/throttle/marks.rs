@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-/// A topic's list of throttled replicas, as its configs write it.
+/// A topic's throttled replicas config.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ThrottledReplicas {
     /// `*`.
@@ -10,7 +10,8 @@ pub enum ThrottledReplicas {
 }
 
 impl ThrottledReplicas {
-    /// Reads `*`, or `partition:broker,…`. Values are checked when they are set; what cannot be read is none.
+    /// Parses `*` or `partition:broker,…`. Invalid input is ignored, since values are validated
+    /// when set.
     pub fn parse(text: &str) -> Self {
         if text.trim() == "*" {
             return Self::All;
@@ -30,23 +31,23 @@ impl ThrottledReplicas {
     }
 }
 
-/// Which limits a transfer keeps to.
+/// The throttles that apply to a transfer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Limits {
-    /// Kafka's, because a topic config lists the replica.
+    /// Kafka's throttle, for replicas listed in the topic config.
     pub listed: bool,
-    /// That of reassignments, because one adds the replica.
+    /// The reassignment throttle, for replicas being added.
     pub adding: bool,
 }
 
 impl Limits {
-    /// Whether there is one.
+    /// Returns whether any throttle applies.
     pub fn any(self) -> bool {
         self.listed || self.adding
     }
 }
 
-/// Which replication of one partition is limited on this broker, as of the metadata.
+/// A partition's throttling state on this broker, derived from the metadata.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Marks {
     /// This broker is listed as a leader.
@@ -58,7 +59,7 @@ pub struct Marks {
 }
 
 impl Marks {
-    /// For partition `index` on broker `node_id`; the lists are the topic's for leaders and followers.
+    /// Derives the state for one partition and broker from the topic's leader and follower lists.
     pub fn of(
         (node_id, index): (i32, i32),
         (leaders, followers): (&ThrottledReplicas, &ThrottledReplicas),
@@ -71,12 +72,12 @@ impl Marks {
         }
     }
 
-    /// Whether there is anything to look at.
+    /// Returns whether any throttle may apply.
     pub fn any(&self) -> bool {
         self.leader || self.follower || !self.adding.is_empty()
     }
 
-    /// What limits what is sent to a follower: nothing when it is in sync.
+    /// Returns the throttles for sending to `follower`. ISR members are never throttled.
     pub fn sending(&self, follower: i32, isr: &[i32]) -> Limits {
         if isr.contains(&follower) {
             return Limits::default();
@@ -84,7 +85,7 @@ impl Marks {
         Limits { listed: self.leader, adding: self.adding.contains(&follower) }
     }
 
-    /// What limits what this broker takes as a follower: nothing when it is in sync.
+    /// Returns the throttles for fetching as a follower. ISR members are never throttled.
     pub fn taking(&self, node_id: i32, isr: &[i32]) -> Limits {
         if isr.contains(&node_id) {
             return Limits::default();

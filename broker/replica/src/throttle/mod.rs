@@ -1,4 +1,4 @@
-//! How fast replicas that are *not in sync* are filled (KIP-73); whoever counts bytes is outside.
+//! Replication throttling for *out-of-sync* replicas (KIP-73). The caller counts the bytes.
 
 mod marks;
 mod rate;

@@ -1,12 +1,12 @@
 /// No limit: Kafka's default for its rates.
 pub const UNLIMITED: u64 = i64::MAX as u64;
-/// What is not used in this time is gone.
+/// The burst window. Older unused allowance expires.
 const BURST_MS: u64 = 1_000;
-/// Longest wait before a rate that lets nothing through is looked at again.
+/// Maximum wait before rechecking an exhausted throttle.
 const MAX_WAIT_MS: u64 = 1_000;
 
-/// Lets bytes through at a rate: a bucket that fills by the clock. What is taken is whole batches, so it may be more than there
-/// is; the debt is paid before anything goes again. Over any time the rate is kept but for a second's worth and one batch.
+/// A token bucket for bytes. Whole batches may overdraw it, and the debt is repaid first.
+/// Throughput exceeds the rate by at most one second's worth plus one batch.
 #[derive(Debug)]
 pub struct ByteRate {
     bytes_per_second: u64,
@@ -15,17 +15,17 @@ pub struct ByteRate {
     at_ms: u64,
 }
 
-/// What may go now.
+/// The amount that may be transferred now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Allowance {
-    /// So many bytes, and one batch in any case.
+    /// Up to this many bytes, but at least one batch.
     Bytes(u64),
-    /// Nothing; ask again after so many ms (1 or more).
+    /// Nothing. Retry after this many milliseconds (at least 1).
     After(u64),
 }
 
 impl Allowance {
-    /// What may go under both: the strictest counts.
+    /// Returns the stricter of two allowances.
     #[must_use]
     pub fn and(self, other: Allowance) -> Allowance {
         match (self, other) {
@@ -37,21 +37,21 @@ impl Allowance {
 }
 
 impl ByteRate {
-    /// A rate, from 0 to [`UNLIMITED`]; nothing has been saved up yet.
+    /// Creates an empty bucket with a rate from 0 to [`UNLIMITED`].
     pub fn new(bytes_per_second: u64, now_ms: u64) -> Self {
         Self { bytes_per_second, level: 0, at_ms: now_ms }
     }
 
-    /// Another rate from now on.
+    /// Changes the rate.
     pub fn set_rate(&mut self, bytes_per_second: u64, now_ms: u64) {
         self.fill(now_ms);
         self.bytes_per_second = bytes_per_second;
-        // A debt that was small under the old rate must not last for ever under the new one, nor a large level be a burst.
+        // Clamp, so that a level from the old rate causes neither a long stall nor a burst.
         let second = i128::from(bytes_per_second) * 1_000;
         self.level = self.level.clamp(-second * 10, second);
     }
 
-    /// What may go now, by any clock that never goes back.
+    /// Returns the allowance at monotonic time `now_ms`.
     pub fn allowance(&mut self, now_ms: u64) -> Allowance {
         self.fill(now_ms);
         if self.bytes_per_second >= UNLIMITED {
@@ -68,7 +68,7 @@ impl ByteRate {
         }
     }
 
-    /// So many bytes have gone.
+    /// Records transferred bytes.
     pub fn took(&mut self, bytes: u64, now_ms: u64) {
         self.fill(now_ms);
         if self.bytes_per_second < UNLIMITED {
@@ -80,7 +80,7 @@ impl ByteRate {
         let rate = i128::from(self.bytes_per_second);
         let passed = i128::from(now_ms.saturating_sub(self.at_ms));
         self.at_ms = self.at_ms.max(now_ms);
-        // Bytes a second are thousandths of a byte a millisecond.
+        // Bytes per second equal thousandths of a byte per millisecond.
         self.level = (self.level + rate * passed).min(rate * i128::from(BURST_MS));
     }
 }
@@ -89,7 +89,7 @@ impl ByteRate {
 mod tests {
     use super::*;
 
-    /// Takes batches of `batch` bytes whenever they may go, looking as often as it is told to; gives the bytes.
+    /// Sends batches as fast as allowed and returns the total bytes.
     fn run(rate: &mut ByteRate, batch: u64, from_ms: u64, to_ms: u64) -> u64 {
         let (mut now, mut taken) = (from_ms, 0);
         while now < to_ms {
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn the_rate_is_kept_whatever_the_size_of_batches() {
+    fn enforces_rate_for_any_batch_size() {
         for batch in [1, 700, 100_000, 3_000_000] {
             let mut rate = ByteRate::new(100_000, 0);
             let taken = run(&mut rate, batch, 0, 100_000);
@@ -115,18 +115,18 @@ mod tests {
     }
 
     #[test]
-    fn what_was_not_used_is_gone_after_a_second() {
+    fn unused_allowance_expires_after_one_second() {
         let mut rate = ByteRate::new(1_000, 0);
         assert_eq!(rate.allowance(3_600_000), Allowance::Bytes(1_000));
         rate.took(1_500, 3_600_000);
         assert_eq!(rate.allowance(3_600_000), Allowance::After(501));
         assert_eq!(rate.allowance(3_600_501), Allowance::Bytes(1));
-        // A clock that goes back is taken for one that stands still.
+        // A backward clock jump counts as no elapsed time.
         assert_eq!(rate.allowance(0), Allowance::Bytes(1));
     }
 
     #[test]
-    fn a_rate_of_nothing_lets_nothing_through_until_it_changes() {
+    fn zero_rate_blocks_until_changed() {
         let mut rate = ByteRate::new(0, 0);
         assert_eq!(rate.allowance(1_000_000), Allowance::After(MAX_WAIT_MS));
         rate.set_rate(2_000, 1_000_000);

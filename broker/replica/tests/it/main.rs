@@ -1,4 +1,4 @@
-//! Replicas of one partition against each other.
+//! Integration tests with several replicas of one partition.
 
 mod model;
 mod node;

@@ -38,7 +38,7 @@ fn runs() -> u64 {
 }
 
 #[test]
-fn what_is_committed_survives_power_loss() {
+fn committed_records_survive_power_loss() {
     let mut report = Report::default();
     for seed in 0..runs() {
         let min_insync_replicas = 1 + (seed % 2) as usize;
@@ -50,7 +50,7 @@ fn what_is_committed_survives_power_loss() {
 }
 
 #[test]
-fn what_is_committed_survives_kills_without_flushes() {
+fn committed_records_survive_kills_without_flushes() {
     let mut report = Report::default();
     for seed in 0..runs() {
         let min_insync_replicas = 1 + (seed % 2) as usize;
@@ -61,14 +61,14 @@ fn what_is_committed_survives_kills_without_flushes() {
     assert!(report.elections > 100 && report.truncations > 10, "{report:?}");
 }
 
-/// A model that finds nothing proves nothing.
+/// Verifies that the model can detect data loss.
 #[test]
-fn the_model_sees_what_power_loss_takes_without_flushes() {
+fn detects_loss_on_power_failure_without_flushes() {
     assert!(is_lost(Setup { flush_before_ack: false, ..FLUSHING }));
 }
 
 #[test]
-fn the_model_sees_what_is_committed_while_others_may_lead() {
+fn detects_loss_when_elr_is_ignored() {
     assert!(is_lost(Setup { learns_of_eligible: false, ..FLUSHING }));
 }
 

@@ -26,7 +26,7 @@ pub(crate) struct Node {
 pub(crate) struct Running {
     pub(crate) dir: LogDir,
     pub(crate) replica: Replica,
-    /// A flush that has run and is not noted yet.
+    /// A completed flush that has not been reported yet.
     pub(crate) flush: Option<FlushPlan>,
 }
 
@@ -57,7 +57,7 @@ impl Node {
         self.running = Some(Running { dir, replica, flush: None });
     }
 
-    /// The process ends; with `power` whatever was not synced is lost in part.
+    /// Stops the process. With `power`, some unsynced data is lost.
     pub(crate) fn stop(&mut self, power: bool) {
         self.running = None;
         if power { self.disk.crash() } else { self.disk.kill() }

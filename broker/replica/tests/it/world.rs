@@ -1,4 +1,4 @@
-//! Three nodes, a controller, a network that delays and loses, and what must hold in it.
+//! A model of three nodes, a controller and a lossy network, with its invariants.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,18 +14,17 @@ use crate::node::Node;
 
 pub(crate) const NODES: usize = 3;
 
-/// How a run is made.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Setup {
     pub(crate) flush_before_ack: bool,
     pub(crate) power_loss: bool,
-    /// What the nodes go by. The controller goes by another number, which changes.
+    /// The nodes' minimum. The controller uses a different, changing one.
     pub(crate) min_insync_replicas: usize,
-    /// Nodes learn who may lead without being in sync.
+    /// Whether nodes receive the ELR.
     pub(crate) learns_of_eligible: bool,
 }
 
-/// What a leader answers.
+/// A leader's response.
 enum Body {
     Records { high_watermark: i64, start: i64, records: Bytes },
     Diverging(Divergence),
@@ -43,13 +42,13 @@ pub(crate) struct World {
     setup: Setup,
     nodes: Vec<Node>,
     now_ms: i64,
-    /// What the controller has decided.
+    /// The controller's authoritative state.
     truth: Assignment,
-    /// Who may lead without being in sync (KIP-966).
+    /// The eligible leader replicas (KIP-966).
     eligible: Vec<i32>,
     /// The controller's `min.insync.replicas`.
     minimum: usize,
-    /// Broker epochs by node, and whether the controller takes the node for alive.
+    /// Each node's broker epoch and liveness, as seen by the controller.
     registered: Vec<(i64, bool)>,
     next_broker_epoch: i64,
     answers: Vec<Answer>,
@@ -57,7 +56,7 @@ pub(crate) struct World {
     produced: u64,
     /// Everything that some leader has ever called committed.
     committed: BTreeMap<i64, Bytes>,
-    /// By leader epoch: how far its high watermark has come.
+    /// The highest high watermark per leader epoch.
     marks: BTreeMap<(i32, i32), i64>,
     pub(crate) elections: u32,
     pub(crate) eligible_leaders: u32,
@@ -111,7 +110,7 @@ impl World {
         }
     }
 
-    /// One random thing happens, and then everything is checked.
+    /// Applies one random event and checks the invariants.
     pub(crate) fn step(&mut self) -> Result<(), String> {
         self.now_ms += self.random.i64(0..10);
         let node = self.random.usize(0..NODES);
@@ -149,7 +148,7 @@ impl World {
         let _ = running.replica.append(&batch, None, self.now_ms).unwrap();
     }
 
-    /// Half of a flush at a time: others do things in between.
+    /// Runs half of a flush, so that other events can interleave.
     fn flush(&mut self, node: usize) {
         let Some(running) = &mut self.nodes[node].running else { return };
         match running.flush.take() {
@@ -263,7 +262,7 @@ impl World {
         }
     }
 
-    /// The controller takes a proposal; its answer may be lost, or the proposal before.
+    /// Delivers a proposal to the controller. The proposal or its response may be lost.
     fn decide(&mut self) {
         if self.proposals.is_empty() {
             return;
@@ -271,7 +270,7 @@ impl World {
         let at = self.random.usize(0..self.proposals.len());
         let (node, proposal) = self.proposals[at].clone();
         let fate = self.random.u32(0..10);
-        // 0: no answer, and it stays on its way; 1: executed, and the answer is lost.
+        // 0: the proposal stays in flight. 1: it is applied but the response is lost.
         let outcome = if fate == 0 { IsrOutcome::Unknown } else { self.alter(&proposal) };
         if fate != 0 {
             self.proposals.swap_remove(at);
@@ -315,7 +314,7 @@ impl World {
 
     fn delete_records(&mut self, node: usize) {
         let Some(running) = &mut self.nodes[node].running else { return };
-        // A leader that the controller has replaced may not know it; what it deletes was committed all the same.
+        // Even a stale leader deletes only committed records.
         if running.replica.is_leader() {
             let start = running.replica.log().start_offset();
             let end = running.replica.high_watermark().offset;
@@ -350,7 +349,7 @@ impl World {
         if self.nodes[node].running.is_some() {
             return;
         }
-        // Registers: whatever it led it leads under a new epoch, if at all.
+        // On registration, any retained leadership gets a new epoch.
         self.registered[node] = (self.next_broker_epoch, false);
         self.next_broker_epoch += 1;
         self.elect(node as i32);
@@ -366,7 +365,7 @@ impl World {
         if self.setup.learns_of_eligible { self.eligible.clone() } else { Vec::new() }
     }
 
-    /// Whoever leaves when fewer are in sync than the controller's minimum stays eligible: nothing is committed any more.
+    /// Sets the ISR. Replicas that leave below the controller's minimum stay eligible.
     fn set_isr(&mut self, isr: Arc<[i32]>) {
         let before = std::mem::replace(&mut self.truth.isr, isr);
         let isr = &self.truth.isr;
@@ -375,13 +374,14 @@ impl World {
         self.truth.partition_epoch += 1;
     }
 
-    /// The nodes do not hear of it.
+    /// Changes the controller's minimum without notifying the nodes.
     fn change_minimum(&mut self) {
         self.minimum = self.random.usize(1..=NODES);
         self.set_isr(Arc::clone(&self.truth.isr));
     }
 
-    /// Takes `gone` out of the in-sync replicas unless it is the last, and gives the leadership to one that is alive.
+    /// Takes `gone` out of the in-sync replicas unless it is the last, and gives the leadership to
+    /// one that is alive.
     fn elect(&mut self, gone: i32) {
         if self.truth.isr.len() > 1 && self.truth.isr.contains(&gone) {
             let next: Arc<[i32]> =
@@ -434,7 +434,7 @@ impl World {
         Ok(())
     }
 
-    /// Whether whoever leads has all that was ever committed. Reads whole logs: call now and then.
+    /// Checks that the leader has all committed records. Reads whole logs, so call it sparingly.
     pub(crate) fn check_leader(&self) -> Result<(), String> {
         for node in &self.nodes {
             let Some(running) = &node.running else { continue };
@@ -458,7 +458,7 @@ impl World {
         Ok(())
     }
 
-    /// Everything works again: all nodes must come to hold the same.
+    /// Clears all faults and checks that the logs converge.
     pub(crate) fn heal(&mut self) -> Result<(), String> {
         self.answers.clear();
         let now_ms = self.now_ms;

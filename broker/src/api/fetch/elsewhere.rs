@@ -1,4 +1,4 @@
-//! Where a client should rather read: at the leader (KIP-951), at a replica in its rack (KIP-392).
+//! Redirects clients to the leader (KIP-951) or to a replica in their rack (KIP-392).
 
 use protocol::ErrorCode;
 use protocol::messages::FetchResponse;
@@ -11,7 +11,7 @@ use crate::partition::{Partition, Reader};
 use crate::replication::preferred_replica;
 
 impl Fetch {
-    /// Tells a client that asked the wrong broker whom to ask (KIP-951).
+    /// Adds leader hints for partitions led elsewhere (KIP-951).
     pub(super) fn name_leaders(&self, response: &mut FetchResponse) {
         if self.ctx.api_version < leader_hint::FETCH_VERSION {
             return;
@@ -38,7 +38,7 @@ impl Fetch {
         response.node_endpoints = hints.nodes().map(endpoint).collect();
     }
 
-    /// A replica nearer to the client that it should read from (KIP-392).
+    /// Returns the client's preferred read replica (KIP-392).
     pub(super) fn elsewhere(&self, partition: &Partition, wanted: &FetchPartition) -> Option<i32> {
         let near = !self.request.rack_id.is_empty()
             && matches!(self.reader, Reader::Consumer { from_follower: true, .. })

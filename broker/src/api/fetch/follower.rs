@@ -1,4 +1,4 @@
-//! A fetch that another broker's replica sends: what it says of that replica.
+//! Follower state reported in replica fetches.
 
 use protocol::messages::{FetchRequest, FetchResponse};
 use replica::Registration;
@@ -8,7 +8,7 @@ use crate::context::Broker;
 use crate::partition::{Reader, part};
 use crate::session::RequestContext;
 
-/// Who asks, and what the metadata knows of it.
+/// Identifies the fetcher and looks up its registration.
 pub(super) fn reader(broker: &Broker, ctx: &RequestContext, request: &FetchRequest) -> Reader {
     let state = &request.replica_state;
     let id = request.replica_id.max(state.replica_id);
@@ -27,7 +27,7 @@ pub(super) fn reader(broker: &Broker, ctx: &RequestContext, request: &FetchReque
 }
 
 impl Fetch {
-    /// Takes a follower's fetch as its state: once, not again while it is waited for records.
+    /// Updates follower state once per fetch, not again while waiting for records.
     pub(super) fn note_follower(&mut self) {
         if !matches!(self.reader, Reader::Follower { .. }) {
             return;
@@ -35,8 +35,8 @@ impl Fetch {
         let view = self.broker.partitions.view();
         let mut noted = Vec::new();
         let mut may_join = false;
-        // A watermark goes along with the next records: answering for it alone would double the rounds (KAFKA-9731). Only
-        // consumers that read from followers wait for it.
+        // Piggyback the high watermark on the next records, since sending it alone doubles the
+        // round trips (KAFKA-9731). Only consumers that read from followers need it sooner.
         let tells_at_once = self.broker.reads_near;
         for topic in &self.request.topics {
             let hosted = self.find(&view, topic);
@@ -56,7 +56,7 @@ impl Fetch {
         self.noted = noted;
     }
 
-    /// A follower learns from the response how far records are committed.
+    /// Records the high watermarks sent to a follower.
     pub(super) fn tell_follower(&self, id: i32, response: &FetchResponse) {
         let view = self.broker.partitions.view();
         for (asked, topic) in self.request.topics.iter().zip(&response.responses) {

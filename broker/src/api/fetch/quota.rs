@@ -1,5 +1,5 @@
-//! A consumer's fetch under quotas (KIP-219): a throttled one gets no records, and they are not counted. Consumers have no fetch
-//! sessions, so nothing remembers what was not sent.
+//! Consumer fetch quotas (KIP-219). A throttled fetch returns no records and is not charged.
+//! Consumers have no fetch sessions, so there is no state to roll back.
 
 use std::time::Duration;
 
@@ -9,13 +9,13 @@ use crate::context::Broker;
 use crate::quotas::quota_of;
 use crate::session::RequestContext;
 
-/// The most bytes that the client's quota can let through at once.
+/// Returns the largest response that the client's quota allows.
 pub(super) fn max_bytes(broker: &Broker, ctx: &RequestContext) -> i32 {
     let quota = quota_of(&broker.usage, broker.image().quotas().all(), ctx, Kind::Fetch);
     quota.map_or(i32::MAX, |quota| broker.usage.fetch_max_bytes(quota))
 }
 
-/// Counts bytes of records that are about to be sent, or gives the time for which the client is throttled instead.
+/// Charges `bytes` to the quota, or returns the throttle time.
 pub(super) fn take(broker: &Broker, ctx: &RequestContext, bytes: usize) -> Result<(), u64> {
     let (image, now_ms) = (broker.image(), broker.clock.monotonic_ms());
     let quota = |kind| quota_of(&broker.usage, image.quotas().all(), ctx, kind);

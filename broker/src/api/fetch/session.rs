@@ -1,15 +1,15 @@
-//! Fetch sessions of followers (KIP-227): the leader remembers what a follower fetches, so that a request names only
-//! what has moved, and a response only what has something to tell. A round costs what happens, not what there is.
+//! Incremental fetch sessions for followers (KIP-227). Requests and responses list only changed
+//! partitions, so their cost depends on activity, not partition count.
 //!
-//! A session is one fetcher's, one request after another, counted by the session epoch. Whoever loses count, or is
-//! registered otherwise than when the session began, is refused and begins anew with a full fetch (epoch 0). What was
-//! answered with an error is no longer in the session: the follower names it again.
+//! A session belongs to one fetcher, whose requests are sequenced by the session epoch. A wrong
+//! epoch or a changed registration is rejected, and the follower restarts with a full fetch (epoch
+//! 0). A partition that returns an error leaves the session until the follower adds it again.
 //!
-//! A follower that drops a full fetch sends the next on another connection, and the leader may handle the two in either order. So a
-//! full fetch is answered at once, and the state of the follower's replicas is taken from it only when its session goes on: that
-//! of a dropped fetch never does.
+//! A follower that abandons a full fetch retries on a new connection, and the two may be handled in
+//! either order. A full fetch is therefore answered immediately, and updates follower state only
+//! when its session continues, which an abandoned one never does.
 //!
-//! * [`round`]: one pass over what a fetch looks at.
+//! * [`round`]: one read pass of a fetch.
 
 mod round;
 
@@ -32,19 +32,17 @@ use crate::partition::{PartitionRead, Reader, part};
 use crate::session::{CloseReason, RequestContext};
 use round::Round;
 
-/// One fetch of a session.
 struct SessionFetch {
     fetch: Fetch,
     session: Arc<Session>,
-    /// Everything is answered, whether it has something to tell or not.
+    /// Whether the response includes unchanged partitions.
     full: bool,
-    /// What was refused at once.
+    /// Partitions rejected up front.
     refused: Vec<(Uuid, PartitionData)>,
-    /// What is looked at: what the request names, and what has news.
+    /// The slots to read: those in the request and those with changes.
     list: Mutex<Vec<u32>>,
 }
 
-/// Answers a follower's fetch.
 pub(super) fn handle(
     broker: &Arc<Broker>,
     ctx: RequestContext,
@@ -82,7 +80,6 @@ pub(super) fn handle(
     Ok(Reply::Exclusive(Box::pin(wait_for_more(Arc::new(fetch), round.retry_after_ms))))
 }
 
-/// Reads from the disk on a thread that may wait for it.
 async fn read_blocking(fetch: Arc<SessionFetch>) -> Result<Vec<Segment>, CloseReason> {
     let reader = Arc::clone(&fetch);
     let round = tokio::task::spawn_blocking(move || reader.read(false))
@@ -101,7 +98,7 @@ async fn wait_for_more(
     loop {
         let retry = retry_after_ms.map(|ms| Instant::now() + Duration::from_millis(ms));
         let until = retry.map_or(deadline, |at| at.min(deadline));
-        // Over without news: the deadline, or what a throttle held back may go.
+        // A timeout means that the deadline passed or a throttle expired.
         tokio::time::timeout_at(until, fetch.session.news.woken()).await.ok();
         let late = Instant::now() >= deadline || fetch.session.news.is_over();
         let round = fetch.read(true);
@@ -116,7 +113,7 @@ async fn wait_for_more(
 }
 
 impl SessionFetch {
-    /// Takes what the request says of the follower's replicas: what moved, what is no longer wanted.
+    /// Applies the request's updated and forgotten partitions.
     fn note(&mut self) {
         let view = self.fetch.broker.partitions.view();
         let mut state = self.session.state.lock();
@@ -126,7 +123,7 @@ impl SessionFetch {
                 state.forget(&(topic.topic_id, *index));
             }
         }
-        // Before what is named: that has had its turn.
+        // Previously skipped partitions go first, for fairness.
         let left = std::mem::take(&mut state.left);
         state.list(left, list);
         let (mut may_join, mut refused) = (false, Vec::new());

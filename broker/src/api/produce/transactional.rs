@@ -1,7 +1,8 @@
 //! Produce requests that name a transactional id (KIP-98, KIP-890).
 //!
-//! A partition takes the first batch of a transaction only when the transaction's coordinator says that the partition takes part in it:
-//! else nobody would end it there. The requests behind it on the connection wait for that, so that the batches stay in order.
+//! A partition accepts a transaction's first batch only after the coordinator confirms that the
+//! partition was added. Otherwise the transaction would hang. Later requests on the connection
+//! wait, to preserve order.
 
 use std::sync::Arc;
 
@@ -22,18 +23,18 @@ const ABORTABLE_VERSION: i16 = 11;
 /// First version in which producing adds the partition to the transaction (transaction.version 2).
 const ADDS_VERSION: i16 = 12;
 
-/// What each partition's batch shows to its log, or why it is refused.
+/// Each batch's verification, or its error.
 type Shown = Vec<Result<Option<Verification>, ErrorCode>>;
 
 /// Batches that begin a transaction in their partition.
 #[derive(Default)]
 struct First {
     producer: Option<(i64, i16)>,
-    /// Each with its place in the request.
+    /// The partitions and their indexes in the request.
     partitions: Vec<(usize, (Str, i32))>,
 }
 
-/// Appends at once where the transaction runs already, else once the coordinator has answered.
+/// Appends immediately if the transaction is already open, otherwise after verification.
 pub(super) fn handle(
     broker: &Arc<Broker>,
     ctx: RequestContext,
@@ -56,7 +57,7 @@ pub(super) fn handle(
     })))
 }
 
-/// Asks the transaction's coordinator for all partitions at once.
+/// Verifies all partitions with the coordinator in one request.
 async fn verified(
     broker: &Arc<Broker>,
     ctx: &RequestContext,
@@ -92,7 +93,7 @@ fn begin(broker: &Broker, ctx: &RequestContext, request: &ProduceRequest) -> (Sh
         for data in &topic.partition_data {
             let place = shown.len();
             shown.push(Ok(None));
-            // What is wrong with them is said when they are appended.
+            // The append reports these errors.
             let Ok(partition) = hosted.and_then(|topic| topic.partition(data.index)) else {
                 continue;
             };
@@ -118,10 +119,10 @@ fn begin(broker: &Broker, ctx: &RequestContext, request: &ProduceRequest) -> (Sh
     (shown, first)
 }
 
-/// What a producer of this version is told where the coordinator does not agree.
+/// Maps a verification error to a code for this produce version.
 fn for_producer(answer: ErrorCode, version: i16) -> ErrorCode {
     match answer {
-        // It tries again, without asking for new metadata first.
+        // The producer retries without refreshing its metadata.
         ErrorCode::NETWORK_EXCEPTION
         | ErrorCode::COORDINATOR_LOAD_IN_PROGRESS
         | ErrorCode::COORDINATOR_NOT_AVAILABLE

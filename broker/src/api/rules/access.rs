@@ -15,7 +15,7 @@ use crate::authorization::audit;
 use crate::context::Broker;
 use crate::session::{Identity, RequestContext};
 
-/// One request before an authorizer. All its decisions are made by one image.
+/// The authorization context of one request. All its decisions use the same image.
 pub(crate) struct Access<'a> {
     pub(super) broker: &'a Broker,
     pub(super) image: Arc<MetadataImage>,
@@ -27,17 +27,18 @@ pub(crate) struct Access<'a> {
 }
 
 impl<'a> Access<'a> {
-    /// `None` where the request needs no right: there is no authorizer, or it is this node's own.
+    /// Returns `None` if there is no authorizer or the request is internal to this node.
     pub(crate) fn of(broker: &'a Broker, ctx: &'a RequestContext, api: ApiKey) -> Option<Self> {
         let identity = &*ctx.identity;
         let authorizer = broker.authorization.authorizer_for(identity)?;
-        // Asked before the image is taken, which is then at least as new.
+        // Check before loading the image, so that the image is at least as recent.
         let can_decide = broker.authorization.can_decide(identity);
         let (image, version) = (broker.image(), ctx.api_version);
         Some(Self { broker, image, version, api, identity, authorizer, can_decide })
     }
 
-    /// For what is left out of a listing, and for one of several rights that would do: a denial is not logged.
+    /// Checks a permission without logging a denial. For filtering listings and for alternative
+    /// permissions.
     pub(crate) fn allows(&self, operation: Operation, of: ResourceType, name: &str) -> bool {
         let (acls, Identity { principal, peer, .. }) = (self.image.acls().index(), self.identity);
         self.can_decide && self.authorizer.allows(acls, principal, peer.ip(), operation, of, name)
@@ -52,7 +53,8 @@ impl<'a> Access<'a> {
         self.can_decide && self.authorizer.allows_on_any(acls, principal, peer.ip(), operation, of)
     }
 
-    /// For what the client has asked for: a denial is logged and counted, and is Kafka's error for this type of resource.
+    /// Requires a permission. A denial is logged, counted and returned as the resource type's error
+    /// code.
     pub(crate) fn require(
         &self,
         operation: Operation,
@@ -82,7 +84,7 @@ impl<'a> Access<'a> {
         self.require(operation, ResourceType::Cluster, CLUSTER)
     }
 
-    /// As [`Self::require`], for a change: it is logged when it is allowed, too.
+    /// Like [`Self::require`], but also logs an allowed change.
     pub(super) fn require_for_change(
         &self,
         operation: Operation,
@@ -93,7 +95,7 @@ impl<'a> Access<'a> {
             .inspect(|()| self.log_change(format_args!("{of:?}:{name}")))
     }
 
-    /// The right to create a topic, which that to create on the cluster includes.
+    /// Requires Create on the topic or the cluster.
     pub(crate) fn require_to_create(&self, topic: &str) -> Result<(), ErrorCode> {
         if self.allows_on_cluster(Create) {
             return Ok(());
@@ -101,7 +103,7 @@ impl<'a> Access<'a> {
         self.require(Create, ResourceType::Topic, topic)
     }
 
-    /// Whether the client has come to a broker, and not to a controller.
+    /// Returns whether the client is connected to a broker rather than a controller.
     pub(super) fn is_at_broker(&self) -> bool {
         self.broker.is_broker_to(self.identity)
     }
@@ -118,7 +120,7 @@ impl<'a> Access<'a> {
         }
     }
 
-    /// All that the client may do with a resource, each operation as the bit of its number (KIP-430).
+    /// Returns the authorized operations as a bit field (KIP-430).
     pub(super) fn operations(&self, of: ResourceType, name: &str) -> i32 {
         let own: &[Operation] = match of {
             ResourceType::Topic => &[Read, Write, Create, Delete, Alter],

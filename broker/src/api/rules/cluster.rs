@@ -1,4 +1,4 @@
-//! How requests about the cluster as a whole are refused.
+//! Denial responses for cluster-level requests.
 
 use protocol::ErrorCode;
 use protocol::messages::create_acls_response::AclCreationResult;

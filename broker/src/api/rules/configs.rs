@@ -9,7 +9,7 @@ use security::acl::ResourceType;
 use super::{Access, Verdict, message, take_denied};
 use crate::api::resource::{GROUP, TOPIC};
 
-/// Topics and groups have rights of their own; all other configs are the cluster's.
+/// Authorizes topic and group configs against that resource, and all others against the cluster.
 fn require(access: &Access<'_>, operation: Operation, of: i8, name: &str) -> Result<(), ErrorCode> {
     match of {
         TOPIC => access.require(operation, ResourceType::Topic, name),
@@ -39,7 +39,7 @@ pub(crate) fn describe(
     )
 }
 
-/// The two APIs that change configs have messages that differ in nothing that a rule looks at.
+/// Generates the identical rules of the two APIs that alter configs.
 macro_rules! alter {
     ($rule:ident, $request:ident -> $response:ident, $results:ident) => {
         pub(crate) fn $rule(access: &Access<'_>, request: &mut $request) -> Verdict<$response> {
@@ -71,7 +71,7 @@ macro_rules! alter {
 alter!(alter, AlterConfigsRequest -> AlterConfigsResponse, alter_configs_response);
 alter!(alter_some, IncrementalAlterConfigsRequest -> IncrementalAlterConfigsResponse, incremental_alter_configs_response);
 
-/// Keys alone: values may be secrets.
+/// Logs only the keys, since values may be secrets.
 fn log_change(access: &Access<'_>, of: i8, name: &str, keys: Vec<&str>) {
     let of = match of {
         TOPIC => "Topic",

@@ -14,7 +14,7 @@ pub(crate) fn join(
 ) -> Verdict<JoinGroupResponse> {
     Verdict::whole(access.require(Read, Group, &request.group_id), |error_code| JoinGroupResponse {
         error_code,
-        // Before version 7 it cannot be left out.
+        // Not nullable before version 7.
         protocol_name: (access.version < 7).then(Default::default),
         ..Default::default()
     })
@@ -50,7 +50,7 @@ pub(crate) fn leave(
     Verdict::whole(right, |error_code| LeaveGroupResponse { error_code, ..Default::default() })
 }
 
-/// A regular expression needs no right: it matches only topics that the member may describe.
+/// A regex subscription needs no permission, as it matches only topics the member may describe.
 pub(crate) fn consumer_heartbeat(
     access: &Access<'_>,
     request: &mut ConsumerGroupHeartbeatRequest,
@@ -67,13 +67,13 @@ pub(crate) fn consumer_heartbeat(
     })
 }
 
-/// The handler asks for the right to create the internal topics that the group turns out to miss.
+/// The handler authorizes the creation of any missing internal topics.
 pub(crate) fn streams_heartbeat(
     access: &Access<'_>,
     request: &mut StreamsGroupHeartbeatRequest,
 ) -> Verdict<StreamsGroupHeartbeatResponse> {
     let right = access.require(Read, Group, &request.group_id).and_then(|()| {
-        // The handler refuses a topology with names that are not valid.
+        // The handler rejects topologies with invalid names.
         let valid = request.topology.iter().filter(|topology| check_names(topology).is_ok());
         valid.flat_map(topic_names).try_for_each(|topic| access.require(Describe, Topic, topic))
     });
@@ -85,7 +85,7 @@ pub(crate) fn streams_heartbeat(
     })
 }
 
-/// Kafka says that a protocol is switched off before it says that a right is missing.
+/// Reports a disabled protocol before an authorization failure, as Kafka does.
 pub(super) fn if_served(is_served: bool, error: ErrorCode) -> ErrorCode {
     if is_served { error } else { ErrorCode::UNSUPPORTED_VERSION }
 }

@@ -44,7 +44,7 @@ pub(crate) fn topics(
     })
 }
 
-/// A refusal shows neither the name for an id, nor the id for a name, nor whether the topic exists.
+/// Builds a denial that reveals neither the topic's other identifier nor whether it exists.
 fn refusal(
     access: &Access<'_>,
     topic: &MetadataRequestTopic,
@@ -58,7 +58,7 @@ fn refusal(
     }
     Some(MetadataResponseTopic {
         error_code: right.err()?.0,
-        // Before version 12 a name cannot be left out.
+        // Not nullable before version 12.
         name: if id.is_some() && access.version >= 12 { None } else { Some(name) },
         topic_id: topic.topic_id,
         ..Default::default()
@@ -74,7 +74,7 @@ pub(crate) fn topic_partitions(
     request: &mut DescribeTopicPartitionsRequest,
 ) -> Verdict<DescribeTopicPartitionsResponse> {
     if request.topics.is_empty() {
-        // Named one by one, so that no page and no cursor has a topic that the client may not see.
+        // List topics explicitly, so that no page or cursor reveals an unauthorized one.
         let names = access.image.topics().iter().map(|topic| &topic.name);
         let visible = names.filter(|name| access.allows(Describe, Topic, name));
         request.topics = visible.map(|name| TopicRequest { name: name.clone() }).collect();
@@ -103,7 +103,7 @@ pub(crate) fn topic_partitions(
     })
 }
 
-/// Brokers describe the cluster to everybody; controllers only to those who may alter it.
+/// Requires no permission on a broker, and Alter on the cluster on a controller.
 pub(crate) fn cluster(
     access: &Access<'_>,
     request: &mut DescribeClusterRequest,

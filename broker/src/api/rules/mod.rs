@@ -1,7 +1,7 @@
-//! The rules that the table of APIs names: the rights that Kafka 4.3 asks for, and the responses with which it refuses.
+//! Per-API authorization rules, matching the permissions and denial responses of Kafka 4.3.
 //!
-//! A topic id that the image does not know is refused by the rule: the handler may see a newer image, in which it is a topic that nobody
-//! has checked.
+//! Rules reject unknown topic ids, because the handler might resolve them in a newer image without
+//! authorization.
 
 mod access;
 mod cluster;
@@ -28,12 +28,12 @@ use security::acl::{CLUSTER, Operation, ResourceType};
 pub(crate) use access::Access;
 pub(crate) use verdict::{Rule, Verdict};
 
-/// A request that needs one right on the cluster.
+/// A request that requires one permission on the cluster.
 pub(crate) trait ClusterRequest: Request {
-    /// The response that refuses all of it.
+    /// Builds the response that denies the whole request.
     fn refusal(&self, error: ErrorCode) -> Self::Response;
 
-    /// What it changes, for the audit log. No secret may be in it.
+    /// Describes the changes for the audit log. Must not include secrets.
     fn changes(&self) -> Vec<String> {
         vec![format!("Cluster:{CLUSTER}")]
     }
@@ -54,7 +54,7 @@ pub(crate) fn on_cluster<R: ClusterRequest>(
     Verdict::whole(right, |code| request.refusal(ErrorCode(code)))
 }
 
-/// A right on a topic that is named by its id, if the version has ids.
+/// Requires a permission on a topic, identified by id if the version supports it.
 fn require_on_topic(
     access: &Access<'_>,
     operation: Operation,
@@ -68,8 +68,8 @@ fn require_on_topic(
     access.require(operation, ResourceType::Topic, name)
 }
 
-/// Takes out the items that lack a right, and returns each one's key once, with its error. Kafka says that a key is repeated before it
-/// says that it is denied.
+/// Removes unauthorized items and returns one error per key. As in Kafka, a duplicate key is
+/// reported before a denial.
 fn take_denied<T, K: Ord>(
     items: &mut Vec<T>,
     key: impl Fn(&T) -> K,
@@ -84,7 +84,7 @@ fn take_denied<T, K: Ord>(
     denied
 }
 
-/// Kafka's sentence for an error.
+/// Returns Kafka's message for an error.
 pub(crate) fn message(error: ErrorCode) -> Option<Str> {
     Some(error.message().into())
 }

@@ -1,4 +1,4 @@
-//! OffsetFetch. Topics that are named are refused; among all offsets of a group they are left out.
+//! OffsetFetch. Unauthorized topics are rejected if requested explicitly, and otherwise omitted.
 
 use protocol::ErrorCode;
 use protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
@@ -47,7 +47,7 @@ pub(crate) fn fetch(
     })
 }
 
-/// The results of the topics that are refused; none where all offsets of the group are asked for.
+/// Removes unauthorized topics and returns their results. Empty if all offsets are requested.
 fn take_topics(
     access: &Access<'_>,
     group: &mut OffsetFetchRequestGroup,

@@ -26,7 +26,7 @@ pub(crate) fn find_coordinator(
     let right = |key: &Str| match key_type {
         0 => access.require(Describe, Group, key),
         1 => access.require(Describe, TransactionalId, key),
-        // Share groups. The handler refuses them, and types that do not exist.
+        // Share groups. The handler rejects these and unknown key types.
         2 if access.version >= 6 => access.require_on_cluster(ClusterAction),
         _ => Ok(()),
     };
@@ -127,7 +127,7 @@ pub(crate) fn delete(
             partitions: partitions.collect(),
         })
     });
-    // An error of the group comes first, and without topics.
+    // A group error takes precedence and lists no topics.
     Verdict::amend(|_, response: &mut OffsetDeleteResponse| {
         if response.error_code == 0 {
             response.topics.extend(refused);

@@ -1,4 +1,4 @@
-//! How requests about quotas are refused.
+//! Denial responses for quota requests.
 
 use protocol::ErrorCode;
 use protocol::messages::alter_client_quotas_response::{EntityData, EntryData};

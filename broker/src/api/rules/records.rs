@@ -1,4 +1,5 @@
-//! Produce and Fetch. Their rules return the results of the topics that they have taken out, and allocate nothing where all is allowed.
+//! Produce and Fetch. The rules return results for denied topics and do not allocate if all are
+//! allowed.
 
 use protocol::messages::fetch_response::{FetchableTopicResponse, PartitionData};
 use protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
@@ -53,7 +54,7 @@ pub(crate) fn fetch(
         if access.require_on_cluster(ClusterAction).is_ok() {
             return Vec::new();
         }
-        // What is left is a consumer's fetch of nothing, which reaches no follower's session.
+        // Turn the rest into an empty consumer fetch, which cannot touch a follower's session.
         (request.replica_id, request.replica_state.replica_id, request.session_id) = (-1, -1, 0);
     }
     take_refused(&mut request.topics, |topic| {

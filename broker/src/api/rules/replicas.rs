@@ -1,4 +1,4 @@
-//! How requests that move replicas and leaderships are refused: each of their partitions.
+//! Per-partition denial responses for requests that move replicas and leaders.
 
 use protocol::ErrorCode;
 use protocol::messages::alter_partition_reassignments_response::{
@@ -33,7 +33,7 @@ pub(crate) fn elect_leaders(
             partition_result: topic.partitions.iter().map(partition).collect(),
         });
         ElectLeadersResponse {
-            // Version 0 has no error of the whole response.
+            // Version 0 has no top-level error.
             error_code: if access.version > 0 { error_code } else { 0 },
             replica_election_results: topics.collect(),
             ..Default::default()

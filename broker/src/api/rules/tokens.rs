@@ -1,4 +1,5 @@
-//! Delegation tokens. Everybody with credentials has a right to tokens of their own; without an authorizer, also to those of others.
+//! Delegation tokens. Authenticated users may access their tokens and, without an authorizer, all
+//! others.
 
 use protocol::messages::{
     CreateDelegationTokenRequest, CreateDelegationTokenResponse, DescribeDelegationTokenRequest,
@@ -11,7 +12,7 @@ use super::{Access, Verdict};
 use crate::api::create_delegation_token::{owner, refused};
 use crate::api::delegation_tokens::check_client;
 
-/// A token for another owner needs a right on that user.
+/// Creating a token for another owner requires a permission on that user.
 pub(crate) fn create(
     access: &Access<'_>,
     request: &mut CreateDelegationTokenRequest,
@@ -28,7 +29,7 @@ pub(crate) fn create(
     Verdict::whole(right, |code| refused(code, &owner))
 }
 
-/// A client sees the tokens that name it, and those on which or on whose owner it has a right.
+/// A client sees tokens that name it, or for which it has a permission on the token or its owner.
 pub(crate) fn describe(
     _: &Access<'_>,
     _: &mut DescribeDelegationTokenRequest,

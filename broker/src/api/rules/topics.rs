@@ -35,7 +35,7 @@ pub(crate) fn create(
     if access.version < 5 { verdict } else { verdict.filtered(hide_configs) }
 }
 
-/// Who may create a topic may not therefore know its configs (KIP-525).
+/// Permission to create a topic does not imply permission to read its configs (KIP-525).
 fn hide_configs(access: &Access<'_>, response: &mut CreateTopicsResponse) {
     for topic in &mut response.topics {
         if topic.error_code == 0 && !access.allows(DescribeConfigs, Topic, &topic.name) {
@@ -87,7 +87,7 @@ pub(crate) fn delete(
     })
 }
 
-/// Who may describe a topic learns that it does not exist.
+/// Reveals that a topic is missing only to clients that may describe it.
 fn by_name(access: &Access<'_>, name: &Str) -> Option<DeletableTopicResult> {
     let error = if access.allows_on_cluster(Delete) {
         None
@@ -104,7 +104,7 @@ fn by_name(access: &Access<'_>, name: &Str) -> Option<DeletableTopicResult> {
     Some(not_deleted(Some(name.clone()), Uuid::ZERO, error?))
 }
 
-/// Who may describe a topic learns its name.
+/// Reveals a topic's name only to clients that may describe it.
 fn by_id(access: &Access<'_>, id: Uuid) -> Option<DeletableTopicResult> {
     let Some(topic) = access.image.topic_by_id(&id) else {
         return Some(not_deleted(None, id, ErrorCode::UNKNOWN_TOPIC_ID));

@@ -36,7 +36,7 @@ pub(crate) fn init_producer_id(
     })
 }
 
-/// Where one partition is refused, none is added.
+/// If any partition is denied, none is added.
 pub(crate) fn add_partitions(
     access: &Access<'_>,
     request: &mut AddPartitionsToTxnRequest,
@@ -90,7 +90,7 @@ pub(crate) fn end(access: &Access<'_>, request: &mut EndTxnRequest) -> Verdict<E
     Verdict::whole(right, |error_code| EndTxnResponse { error_code, ..Default::default() })
 }
 
-/// Coordinators send them, and administrators who abort a transaction that hangs.
+/// Markers come from coordinators and from administrators who abort a hanging transaction.
 pub(crate) fn write_markers(
     access: &Access<'_>,
     request: &mut WriteTxnMarkersRequest,

@@ -4,19 +4,19 @@ use protocol::{ErrorCode, Request};
 
 use super::Access;
 
-/// Takes out of a request what is not allowed, and says what becomes of the rest.
+/// Removes the unauthorized parts of a request and decides how to handle the rest.
 pub(crate) type Rule<R> = fn(&Access<'_>, &mut R) -> Verdict<<R as Request>::Response>;
 
-/// Adds refusals to a handler's response, and takes out of it what the client may not see.
+/// Adds denials to a response and removes entries that the client may not see.
 type Amendment<A> = Box<dyn FnOnce(&Access<'_>, &mut A) + Send>;
 
-/// `A` is the response.
+/// The result of a rule, for response type `A`.
 pub(crate) enum Verdict<A> {
-    /// The handler answers.
+    /// Call the handler.
     Serve,
-    /// The handler answers, and its response is changed.
+    /// Call the handler and modify its response.
     Amend(Amendment<A>),
-    /// This is the response: the handler is not called.
+    /// Return this response without calling the handler.
     Refuse(A),
 }
 
@@ -25,13 +25,13 @@ impl<A: Default + 'static> Verdict<A> {
         Self::Amend(Box::new(change))
     }
 
-    /// For a request that is served or refused as a whole.
+    /// Allows or denies the whole request.
     pub(crate) fn whole(right: Result<(), ErrorCode>, refusal: impl FnOnce(i16) -> A) -> Self {
         right.map_or_else(|code| Self::Refuse(refusal(code.0)), |()| Self::Serve)
     }
 
-    /// For a request whose items are served or refused one by one. `refusal` gives the result of an item that is refused, and `results`
-    /// is where the response has them.
+    /// Allows or denies each item. `refusal` builds a denied item's result, and `results` selects
+    /// the response's result list.
     pub(crate) fn each<T, U: Send + 'static>(
         items: &mut Vec<T>,
         results: fn(&mut A) -> &mut Vec<U>,
@@ -41,7 +41,7 @@ impl<A: Default + 'static> Verdict<A> {
         Self::with_refused(refused, items.is_empty(), results)
     }
 
-    /// The same where the refused items have been taken out.
+    /// Adds the results of denied items that were already removed.
     pub(crate) fn with_refused<U: Send + 'static>(
         refused: Vec<U>,
         is_nothing_left: bool,
@@ -58,7 +58,7 @@ impl<A: Default + 'static> Verdict<A> {
         }
     }
 
-    /// Changes the handler's response before the refusals are added to it.
+    /// Filters the handler's response before denials are added.
     pub(crate) fn filtered(
         self,
         change: impl FnOnce(&Access<'_>, &mut A) + Send + 'static,
@@ -74,7 +74,7 @@ impl<A: Default + 'static> Verdict<A> {
     }
 }
 
-/// Takes out the items for which `refusal` gives a result, and returns these. Allocates nothing where it gives none.
+/// Removes denied items and returns their results. Does not allocate if there are none.
 pub(super) fn take_refused<T, U>(
     items: &mut Vec<T>,
     mut refusal: impl FnMut(&T) -> Option<U>,

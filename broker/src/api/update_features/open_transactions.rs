@@ -1,5 +1,5 @@
-//! Whether transactions are open that are to be turned off. An earlier version of the broker may be started next: it would take for committed
-//! what is open, also where it is aborted later.
+//! Checks for open transactions before the feature is disabled. A downgraded broker would treat
+//! them as committed, even if they are later aborted.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -16,13 +16,13 @@ use crate::peers::Channel;
 use crate::transactions::TransactionCoordinator;
 
 const VERSION: i16 = 1;
-/// Less than a broker waits for the controller's answer.
+/// Shorter than a broker's timeout for controller requests.
 const ASK_TIMEOUT: Duration = Duration::from_secs(3);
-/// Transactional ids that a refusal names; the rest are counted.
+/// Maximum transactional ids listed in the error. The rest are only counted.
 const MAX_NAMED: usize = 5;
 
-/// Why transactions cannot be turned off yet: some are open, or a coordinator does not say. One that begins after this answer is aborted
-/// by its coordinator as soon as that knows that they are off.
+/// Returns an error if a transaction is open or a coordinator does not respond. Transactions that
+/// start later are aborted once their coordinator sees the feature disabled.
 pub(super) async fn refusal(
     cluster: &Cluster,
     transactions: &TransactionCoordinator,
@@ -46,7 +46,7 @@ pub(super) async fn refusal(
     }
 }
 
-/// The transactional ids whose transactions are open, among those that a broker coordinates.
+/// Lists the open transactions that `node` coordinates.
 async fn open_at(
     cluster: &Cluster,
     transactions: &TransactionCoordinator,
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refusal_names_some_transactional_ids_and_counts_the_rest() {
+    fn error_lists_some_transactional_ids_and_counts_the_rest() {
         let ids = |count: i32| -> Vec<Str> {
             (0..count).rev().map(|n| Str::from(n.to_string())).collect()
         };

@@ -1,4 +1,4 @@
-//! Whether every node supports the levels that are asked for.
+//! Checks that every node supports the requested feature levels.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,15 +12,15 @@ use quorum::controller::FeatureUpdate;
 use crate::cluster::Cluster;
 use crate::peers::{Channel, PeerError};
 
-/// The version of ApiVersions whose answer has features that may be off.
+/// First ApiVersions version that lists features that can be disabled.
 const FEATURES_VERSION: i16 = 4;
-/// Less than a broker waits for the controller's answer, which names the node that was waited for.
+/// Shorter than a broker's timeout for controller requests, so the error can name the slow node.
 const ASK_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Why a level cannot be raised yet: a node that does not support it, or cannot be asked.
+/// Returns an error if a node does not support a level or is unreachable.
 ///
-/// A broker that has registered with a controller of this version has said it then; the others are asked now. One that is away and does not
-/// vote is passed over: should it come back without support for the level, it is refused.
+/// Uses the features in each registration and queries the nodes that have none. Offline non-voters
+/// are skipped, and are rejected if they return without support.
 pub(super) async fn missing(cluster: &Cluster, updates: &[FeatureUpdate]) -> Option<String> {
     let image = cluster.image();
     let raised: Vec<&FeatureUpdate> =

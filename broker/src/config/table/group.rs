@@ -1,4 +1,4 @@
-//! Configs of a group. Those of all groups are a broker's, with `group.` before the name.
+//! Group configs. Their defaults are the broker configs prefixed with `group.`.
 
 use crate::config::def::ConfigDef;
 use crate::config::def::Kind::Int;

@@ -1,5 +1,5 @@
-//! The definitions, as Apache Kafka 4.3's `ConfigDef`s have them (its internal configs left out), with its
-//! documentation (Apache License 2.0), shortened. Sorted by name within a file.
+//! The definitions, as Apache Kafka 4.3's `ConfigDef`s have them (its internal configs left out),
+//! with its documentation (Apache License 2.0), shortened. Sorted by name within a file.
 
 mod group;
 mod groups;
@@ -35,12 +35,10 @@ static TOPIC_BY_NAME: LazyLock<BTreeMap<&'static str, &'static ConfigDef>> =
 static GROUP_BY_NAME: LazyLock<BTreeMap<&'static str, &'static ConfigDef>> =
     LazyLock::new(|| group::CONFIGS.iter().map(|def| (def.name, def)).collect());
 
-/// A broker's config by key.
 pub(crate) fn broker_config(key: &str) -> Option<&'static ConfigDef> {
     BROKER_BY_NAME.get(key).copied()
 }
 
-/// A topic's config by key.
 pub(crate) fn topic_config(key: &str) -> Option<&'static ConfigDef> {
     TOPIC_BY_NAME.get(key).copied()
 }
@@ -55,7 +53,6 @@ pub(crate) fn topic_configs() -> impl Iterator<Item = &'static ConfigDef> {
     TOPIC_BY_NAME.values().copied()
 }
 
-/// A group's config by key.
 pub(crate) fn group_config(key: &str) -> Option<&'static ConfigDef> {
     GROUP_BY_NAME.get(key).copied()
 }

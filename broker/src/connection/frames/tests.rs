@@ -2,7 +2,7 @@ use std::task::Waker;
 
 use super::*;
 
-/// Reads once; says how large the buffer was.
+/// Reads once and returns the buffer size.
 fn read(frames: &mut Frames, mut stream: &mut (impl AsyncRead + Unpin)) -> usize {
     let capacity = frames.wanted_capacity();
     assert!(capacity > frames.buffered());
@@ -15,7 +15,7 @@ fn framed(len: usize) -> Vec<u8> {
 }
 
 #[test]
-fn frames_are_cut_at_their_lengths_however_they_arrive() {
+fn splits_frames_regardless_of_chunking() {
     let mut random = fastrand::Rng::with_seed(18);
     let lengths: Vec<usize> = (0..200).map(|at| random.usize(..1 << (at % 19))).collect();
     let all = lengths.iter().map(|len| framed(*len)).collect::<Vec<_>>().concat();
@@ -36,7 +36,7 @@ fn frames_are_cut_at_their_lengths_however_they_arrive() {
 }
 
 #[test]
-fn lengths_out_of_range_are_refused() {
+fn rejects_out_of_range_lengths() {
     for bytes in [b"\xff\xff\xff\xff", b"\x00\x00\x00\x65", b"\x7f\xff\xff\xff"] {
         let mut frames = Frames::new(100);
         read(&mut frames, &mut &bytes[..]);
@@ -53,7 +53,7 @@ fn a_length_alone_reserves_little() {
 }
 
 #[test]
-fn the_second_large_frame_takes_two_reads_and_silence_takes_no_buffer() {
+fn second_large_frame_takes_two_reads_and_idle_frees_buffer() {
     let (mut frames, frame) = (Frames::new(usize::MAX), framed(1_000_000));
     let mut sizes = Vec::new();
     for _ in 0..2 {

@@ -1,4 +1,4 @@
-//! What a connection does for its session, and with clients that send or read too much or too little.
+//! Tests for session handling and connection limits.
 
 use super::*;
 
@@ -7,7 +7,7 @@ async fn before_login(script: Script) -> (TcpStream, JoinHandle<CloseReason>) {
 }
 
 #[tokio::test]
-async fn frames_are_small_until_the_login() {
+async fn limits_frame_size_before_authentication() {
     let (mut client, server) = before_login(Script::default()).await;
     send(&mut client, &[b'a'; 17]).await;
     assert!(matches!(server.await.unwrap(), CloseReason::FrameLength { len: 17, max: 16 }));
@@ -43,7 +43,7 @@ async fn a_pause_holds_back_requests_but_no_response() {
 }
 
 #[tokio::test]
-async fn a_client_that_does_not_read_gets_no_further_responses_made() {
+async fn unread_responses_apply_backpressure() {
     let file = tempfile::tempfile().unwrap();
     file.set_len(1 << 30).unwrap();
     let script = Script { file: Some(Arc::new(file)), ..Script::default() };

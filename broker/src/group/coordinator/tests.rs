@@ -15,7 +15,7 @@ use crate::internal_topics::test_log::TestLog;
 const NODE: i32 = 1;
 const TOPIC: Uuid = Uuid([1; 16]);
 
-/// Leads the only partition of the topic for groups. Whoever asks for a write waits for 20 ms.
+/// Starts a coordinator for one partition, with a 20 ms commit timeout.
 fn start(log: &Arc<TestLog>) -> GroupCoordinator {
     let mut image = MetadataImage::default();
     let partition = PartitionRecord {
@@ -85,7 +85,7 @@ fn fetch(coordinator: &GroupCoordinator, topic: &'static str) -> Result<i64, Err
     Ok(fetched[0].1[0].offset)
 }
 
-/// Asks until it is answered, which is what clients do while the groups are being loaded.
+/// Retries while the groups are loading, as clients do.
 async fn fetch_patiently(coordinator: &GroupCoordinator, topic: &'static str) -> i64 {
     let answered = async {
         loop {
@@ -100,7 +100,7 @@ async fn fetch_patiently(coordinator: &GroupCoordinator, topic: &'static str) ->
 }
 
 #[tokio::test]
-async fn groups_are_served_when_a_disk_that_failed_can_be_read_again() {
+async fn loads_groups_after_disk_recovers() {
     let log = Arc::new(TestLog::new(true));
     log.write(&[written("t", 7)]);
     log.failures.lock().extend([ErrorCode::KAFKA_STORAGE_ERROR, ErrorCode::NOT_LEADER_OR_FOLLOWER]);
@@ -112,7 +112,7 @@ async fn groups_are_served_when_a_disk_that_failed_can_be_read_again() {
 }
 
 #[tokio::test]
-async fn a_commit_that_replicas_miss_is_answered_in_time_and_counts_when_they_have_it() {
+async fn timed_out_commit_applies_once_replicated() {
     let log = Arc::new(TestLog::new(false));
     let coordinator = start(&log);
     assert_eq!(fetch_patiently(&coordinator, "t").await, -1);
@@ -128,7 +128,7 @@ async fn a_commit_that_replicas_miss_is_answered_in_time_and_counts_when_they_ha
 }
 
 #[tokio::test]
-async fn below_the_minimum_of_replicas_committed_offsets_are_told_and_nothing_changes() {
+async fn serves_offsets_read_only_below_min_isr() {
     let log = Arc::new(TestLog::new(false));
     log.write(&[written("old", 1), written("new", 1)]);
     log.commit();
@@ -136,7 +136,7 @@ async fn below_the_minimum_of_replicas_committed_offsets_are_told_and_nothing_ch
     let coordinator = start(&log);
     assert_eq!(fetch_patiently(&coordinator, "old").await, 1);
     let loading = ErrorCode::COORDINATOR_LOAD_IN_PROGRESS;
-    // The coordinator before may have acknowledged it, or nobody ever will.
+    // The previous coordinator may or may not have acknowledged it.
     assert_eq!(fetch(&coordinator, "new"), Err(loading));
     assert_eq!(coordinator.fetch(&"g".into(), None, false), Err(loading));
     assert_eq!(commit(&coordinator, "old", 2).await, loading);
@@ -147,9 +147,9 @@ async fn below_the_minimum_of_replicas_committed_offsets_are_told_and_nothing_ch
     assert_eq!(fetch(&coordinator, "old"), Ok(1));
 }
 
-/// Kafka's consumer ends when it is told that it is no member.
+/// Kafka's consumer treats an unknown member error as fatal.
 #[tokio::test]
-async fn below_the_minimum_of_replicas_no_member_is_taken_for_a_stranger() {
+async fn does_not_report_unknown_member_below_min_isr() {
     let log = Arc::new(TestLog::new(true));
     let before = start(&log);
     fetch_patiently(&before, "t").await;
@@ -171,7 +171,7 @@ async fn below_the_minimum_of_replicas_no_member_is_taken_for_a_stranger() {
         assert_eq!(before.check_fetch("g", (Some(id), answer.member_epoch)), Ok(()));
     }
 
-    // Of the second member the next leader does not know yet whether enough replicas have heard.
+    // The new leader does not yet know whether the second member's records are committed.
     log.commit_to(ends[0]);
     let coordinator = start(&log);
     fetch_patiently(&coordinator, "t").await;
@@ -181,7 +181,7 @@ async fn below_the_minimum_of_replicas_no_member_is_taken_for_a_stranger() {
 }
 
 #[tokio::test]
-async fn a_record_that_nobody_can_read_is_skipped_and_counted() {
+async fn skips_and_counts_unreadable_records() {
     let log = Arc::new(TestLog::new(true));
     log.write(&[written("t", 1), (Bytes::from_static(b"x"), None), written("u", 2)]);
     log.write(&[written("t", 3)]);
@@ -191,9 +191,9 @@ async fn a_record_that_nobody_can_read_is_skipped_and_counted() {
     assert_eq!(coordinator.inner.metrics.skipped_group_records.get(), 1);
 }
 
-/// As markers of transactions are, by whoever leads the partition.
+/// The leader appends transaction markers during loading.
 #[tokio::test]
-async fn what_is_appended_while_groups_are_read_back_does_not_count_before_it_is_committed() {
+async fn appends_during_load_apply_only_once_committed() {
     let log = Arc::new(TestLog::new(false));
     log.write(&[written("t", 1)]);
     let coordinator = start(&log);

@@ -14,7 +14,7 @@ fn jaas(mechanism: Mechanism, options: &str) -> String {
 }
 
 #[test]
-fn what_cannot_be_served_as_it_is_meant_refuses_the_start() {
+fn unsupported_settings_fail_startup() {
     let plain = jaas(Mechanism::Plain, "user_a=hush;");
     let unsecured = jaas(Mechanism::OauthBearer, "unsecuredLoginStringClaim_sub=a;");
     let validator =
@@ -39,7 +39,7 @@ fn what_cannot_be_served_as_it_is_meant_refuses_the_start() {
 }
 
 #[test]
-fn a_mechanisms_own_limit_of_sessions_wins() {
+fn per_mechanism_session_limit_takes_precedence() {
     let both = "sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512|connections.max.reauth.ms=5|scram-sha-512.connections.max.reauth.ms=0";
     let mechanisms = login(both).unwrap().unwrap().mechanisms;
     let limits: Vec<_> = mechanisms.values().map(|offer| offer.max_session_ms).collect();

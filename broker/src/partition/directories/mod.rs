@@ -1,18 +1,19 @@
-//! The log directories of this broker (`log.dirs`), and which replica's log is in which of them.
+//! This broker's log directories (`log.dirs`) and the placement of replicas in them.
 //!
-//! | file | what |
+//! | file | purpose |
 //! |---|---|
-//! | [`gate`](super::gate) | whether a directory takes writes |
-//! | [`places`] | where each replica's log is, or goes: decisions without I/O |
-//! | [`notes`] | the file in the first directory that remembers it |
+//! | [`gate`](super::gate) | whether a directory accepts writes |
+//! | [`places`] | placement decisions, without I/O |
+//! | [`notes`] | the placement file in the first directory |
 //!
-//! The first directory has the metadata, too: where it fails the process ends. Another one that fails takes its own replicas offline, and
-//! the others stay.
+//! The first directory also holds the metadata, so its failure stops the process. Any other failure
+//! takes only that directory's replicas offline.
 //!
-//! Invariants
-//! - A replica's place in a further directory is durable before its log takes the first record. So a log that is missing later is missed,
-//!   and is not taken for one that never was.
-//! - A replica has no more than one log that counts. Others of its folders are put aside, and never removed.
+//! # Invariants
+//! - A placement in an additional directory is durable before the first append, so a lost log is
+//!   never mistaken for a new one.
+//! - A replica has at most one authoritative log. Its other directories are set aside, never
+//!   deleted.
 
 mod notes;
 mod places;
@@ -36,7 +37,7 @@ pub(super) use places::{Key, Place};
 /// A log directory that was opened.
 #[derive(Debug)]
 pub(crate) struct Directory {
-    /// The one in its `meta.properties`.
+    /// The id in its `meta.properties`.
     pub(crate) id: Uuid,
     /// Its path, as clients see it.
     pub(crate) name: String,
@@ -57,7 +58,7 @@ impl Directory {
         Self { id, name, log_dir, flusher, gate }
     }
 
-    /// Looks for room while there is none. Runs until `shutdown`.
+    /// Probes for free space while the disk is full. Runs until `shutdown`.
     pub(crate) fn watch(
         &self,
         probe: Probe,
@@ -67,31 +68,32 @@ impl Directory {
         Arc::clone(&self.gate).watch(probe, clock, shutdown)
     }
 
-    /// Whether it has failed in this life of the process.
+    /// Returns whether the directory has failed since startup.
     pub(crate) fn has_failed(&self) -> bool {
         self.gate.has_failed()
     }
 }
 
-/// A further log directory that could not be opened.
+/// An additional log directory that could not be opened.
 #[derive(Debug)]
 pub(crate) struct ClosedDirectory {
     pub(crate) name: String,
-    /// The one that it had when it was open last; `None` when it never was.
+    /// Its last known id, or `None` if it was never opened.
     pub(crate) id: Option<Uuid>,
 }
 
 /// All log directories that are configured.
 #[derive(Debug)]
 pub(crate) struct Directories {
-    /// The first one first.
+    /// The metadata directory comes first.
     open: Vec<Arc<Directory>>,
     closed: Vec<ClosedDirectory>,
     places: Mutex<Places>,
 }
 
 impl Directories {
-    /// `notes`: what the first directory remembers; `None` where there is no other and never was.
+    /// Creates the set. `notes` is the placement file, or `None` if there has only ever been one
+    /// directory.
     pub(crate) fn new(
         first: Directory,
         further: Vec<Directory>,
@@ -105,54 +107,55 @@ impl Directories {
         Self { open, closed, places }
     }
 
-    /// The one with the metadata.
+    /// Returns the directory that holds the metadata.
     pub(crate) fn first(&self) -> &Arc<Directory> {
         &self.open[0]
     }
 
-    /// Those that were opened, the first one first. Some may have failed since.
+    /// Returns the opened directories, metadata directory first. Some may have failed since.
     pub(crate) fn open(&self) -> &[Arc<Directory>] {
         &self.open
     }
 
-    /// Those that could not be opened.
+    /// Returns the directories that could not be opened.
     pub(crate) fn closed(&self) -> &[ClosedDirectory] {
         &self.closed
     }
 
-    /// Lets another process, or another broker of this one, take the directories. Nothing may be written to them afterwards.
+    /// Releases the directory locks. No writes are allowed afterwards.
     pub(super) fn release(&self) {
         self.open.iter().for_each(|directory| directory.log_dir.release());
     }
 
-    /// Whether no other one is configured.
+    /// Returns whether only one directory is configured.
     pub(crate) fn is_single(&self) -> bool {
         self.open.len() == 1 && self.closed.is_empty()
     }
 
-    /// Whether there is a file that says which replicas are in which directory; without it all are in the first one.
+    /// Returns whether a placement file exists. Without one, all replicas are in the first
+    /// directory.
     pub(super) fn have_notes(&self) -> bool {
         self.places.lock().have_notes()
     }
 
-    /// How many hold no replicas that are served.
+    /// Returns the number of offline directories.
     pub(super) fn offline(&self) -> usize {
         self.closed.len() + self.open.iter().filter(|directory| directory.has_failed()).count()
     }
 
-    /// Raised whenever one of them takes no writes any more, or takes them again.
+    /// Subscribes to changes in any directory's writability.
     pub(crate) fn changes(&self) -> watch::Receiver<u64> {
         self.first().gate.changes_of_any()
     }
 
-    /// Whether nothing can be written on this broker, as its heartbeats say (KIP-858). Of several directories each replica says it for
-    /// itself: see [`super::withdrawals`].
+    /// Returns whether heartbeats must report the broker as unwritable (KIP-858). With several
+    /// directories, replicas withdraw individually, see [`super::withdrawals`].
     pub(crate) fn are_offline(&self) -> bool {
         let writes = self.first().gate.writes();
         writes == Writes::Failed || (writes == Writes::Full && self.is_single())
     }
 
-    /// The open directory with this path, or whether there is one that is not open.
+    /// Looks up an open directory by path.
     pub(super) fn by_name(&self, name: &str) -> Result<&Arc<Directory>, DirectoryError> {
         let is_it = |known: &str| std::path::Path::new(known) == std::path::Path::new(name);
         match self.open.iter().find(|directory| is_it(&directory.name)) {
@@ -165,7 +168,7 @@ impl Directories {
         }
     }
 
-    /// Where a replica's log is; `None` when it has no place yet.
+    /// Returns a replica's placement, if it has one.
     pub(super) fn place(&self, key: &Key) -> Option<Place> {
         self.places.lock().get(key)
     }
@@ -178,10 +181,10 @@ impl Directories {
         }
     }
 
-    /// Takes what the start has found; see [`Places::found`].
+    /// Applies the results of the startup scan, see [`Places::found`].
     ///
     /// # Errors
-    /// When the places cannot be noted.
+    /// If the placements cannot be persisted.
     pub(super) fn found(
         &self,
         replicas: &[(Key, Vec<usize>)],
@@ -190,33 +193,33 @@ impl Directories {
         self.places.lock().found(replicas, prefers)
     }
 
-    /// Gives each of these replicas a directory: the one that a client has asked for, or the one with the fewest replicas that takes
-    /// writes. Durable when it returns.
+    /// Durably assigns each replica to its requested directory, or else the writable one with the
+    /// fewest replicas.
     ///
     /// # Errors
-    /// When it cannot be noted: the replicas have no place then.
+    /// If the placements cannot be persisted. The replicas stay unassigned.
     pub(super) fn give_places(&self, replicas: &[(Key, &str)]) -> Result<(), DiskError> {
         let takes: Vec<bool> = self.open.iter().map(|directory| directory.gate.is_open()).collect();
         let works: Vec<bool> = self.open.iter().map(|directory| !directory.has_failed()).collect();
         self.places.lock().give(replicas, &takes, &works)
     }
 
-    /// The replica's log is in another directory from now on. Durable when it returns.
+    /// Durably records that a replica has moved.
     ///
     /// # Errors
-    /// When it cannot be noted. Unless the error is transient, nobody knows what the next start will read.
+    /// If the write fails. Unless the error is transient, the persisted placement is unknown.
     pub(super) fn moved(&self, key: Key, to: &Arc<Directory>) -> Result<(), DiskError> {
         let at = self.open.iter().position(|directory| Arc::ptr_eq(directory, to)).unwrap_or(0);
         self.places.lock().moved(key, at)
     }
 
-    /// A replica that this broker gets soon shall go there (KIP-113).
+    /// Sets the preferred directory of a future replica (KIP-113).
     pub(super) fn prefer(&self, topic: &str, partition: i32, to: &Arc<Directory>) {
         let at = self.open.iter().position(|directory| Arc::ptr_eq(directory, to)).unwrap_or(0);
         self.places.lock().prefer((topic.to_owned(), partition), at);
     }
 
-    /// Replicas have left this node.
+    /// Removes the placements of replicas that left this node.
     pub(super) fn forget(&self, keys: &[Key]) {
         let mut places = self.places.lock();
         keys.iter().for_each(|key| places.forget(key));
@@ -224,7 +227,7 @@ impl Directories {
 }
 
 impl Drop for Directories {
-    /// Others may take the folders, though a flush that is under way may hold a partition for a moment, and the partition its directory.
+    /// Releases the locks, even if an in-flight flush still references a directory.
     fn drop(&mut self) {
         self.release();
     }

@@ -1,7 +1,7 @@
-//! What the first directory remembers of the others: their ids and paths, and which replicas' logs are in them.
+//! The placement file in the first directory: ids, paths and replicas of the other directories.
 //!
-//! The metadata says which replicas a node has, not in which directory. So without these notes a replaced disk would look like one that
-//! never had a log, and its replicas would come back as empty ones that count as in sync. There is no file while there is one directory.
+//! The metadata does not record replicas' directories. Without this file a replaced disk would look
+//! new, and its replicas would return empty but in sync. It does not exist with a single directory.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -17,20 +17,17 @@ use super::Key;
 const FILE_NAME: &str = "replica-directories";
 const VERSION: &str = "version 0";
 
-/// The notes cannot be read.
+/// An error reading the placement file.
 #[derive(Debug, Error)]
 pub enum NotesError {
-    /// The disk refuses.
     #[error(transparent)]
     Disk(#[from] DiskError),
-    /// The file says something else.
     #[error(
         "{} (line {line}) is not a valid map of replicas to log directories: restore it, or give \
          this node an empty data directory so that it replicates from the others",
         path.display()
     )]
     Malformed {
-        /// The file.
         path: PathBuf,
         /// Line, from 1.
         line: usize,
@@ -42,16 +39,16 @@ pub enum NotesError {
 pub(crate) struct Notes {
     disk: Arc<dyn Disk>,
     path: PathBuf,
-    /// Further directories that were ever open here, and where.
+    /// The ids and paths of all additional directories ever opened.
     directories: BTreeMap<Uuid, String>,
-    /// Those whose path another one has taken. They count for as long as a replica waits for them.
+    /// Directories replaced at their path. Kept while any replica refers to them.
     replaced: BTreeMap<Uuid, String>,
-    /// Replicas whose logs are in further directories.
+    /// Replicas in additional directories.
     pub(super) replicas: BTreeMap<Key, Uuid>,
 }
 
 impl Notes {
-    /// Reads the notes in the first directory; `None` when there are none.
+    /// Reads the placement file, if it exists.
     ///
     /// # Errors
     /// [`NotesError`].
@@ -66,7 +63,6 @@ impl Notes {
         }
     }
 
-    /// Notes that say nothing yet.
     pub(crate) fn new(disk: &Arc<dyn Disk>, dir: &Path) -> Self {
         Self {
             disk: Arc::clone(disk),
@@ -82,7 +78,7 @@ impl Notes {
         self.directories.iter().find(|(_, known)| *known == path).map(|(id, _)| *id)
     }
 
-    /// The directories that were at this path before that one, and that replicas wait for.
+    /// Returns the earlier directories at `path` that replicas still refer to.
     pub(crate) fn replaced_at(&self, path: &str) -> Vec<Uuid> {
         self.awaited().filter(|(_, at)| *at == path).map(|(id, _)| *id).collect()
     }
@@ -91,7 +87,7 @@ impl Notes {
         self.replaced.iter().filter(|(id, _)| self.replicas.values().any(|place| place == *id))
     }
 
-    /// A directory is open at this path. Returns whether that is to be written.
+    /// Records an opened directory. Returns whether the file must be rewritten.
     pub(crate) fn opened(&mut self, id: Uuid, path: &str) -> bool {
         self.replaced
             .extend(self.directories.extract_if(.., |known, at| at == path && *known != id));
@@ -102,7 +98,7 @@ impl Notes {
     /// Writes the file, durably.
     ///
     /// # Errors
-    /// The disk refuses. After a transient error the file is as it was.
+    /// If the write fails. A transient error leaves the file unchanged.
     pub(crate) fn write(&self) -> Result<(), DiskError> {
         let mut text = format!("{VERSION}\n");
         for (id, path) in &self.directories {
@@ -118,8 +114,8 @@ impl Notes {
         written.map_err(|error| self.classify(error))
     }
 
-    /// Only the step after the rename fails on the folder. The file may be the new one then, also where no more than a file descriptor
-    /// was missing.
+    /// A directory error occurs only after the rename, so the new file may be in place even if the
+    /// cause was transient.
     fn classify(&self, error: DiskError) -> DiskError {
         let is_after_rename = self.path.parent() == Some(&error.path);
         if is_after_rename { error.into_failed_folder_sync() } else { error }
@@ -162,9 +158,9 @@ impl Notes {
 mod tests {
     use super::*;
 
-    /// Afterwards the replica has withdrawn, and no older copy of its log counts.
+    /// By then the replica has withdrawn, and older copies of its log are irrelevant.
     #[test]
-    fn a_replaced_directory_is_remembered_until_its_replicas_have_other_places() {
+    fn remembers_replaced_directory_until_replicas_are_reassigned() {
         let (dir, old, new) = (tempfile::tempdir().unwrap(), Uuid([1; 16]), Uuid([2; 16]));
         let disk: Arc<dyn Disk> = Arc::new(storage::OsDisk);
         let after_restart = |notes: &Notes| {

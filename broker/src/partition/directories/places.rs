@@ -1,4 +1,4 @@
-//! In which directory each replica's log is, or goes.
+//! Placement of replicas in log directories.
 
 use std::collections::HashMap;
 
@@ -7,7 +7,7 @@ use storage::DiskError;
 
 use super::notes::Notes;
 
-/// Replicas that may have been given a directory before this broker has them.
+/// Maximum directory preferences for replicas not yet hosted.
 const MAX_PREFERRED: usize = 100_000;
 
 /// A replica on this node: topic id and partition.
@@ -16,11 +16,11 @@ pub(crate) type Key = (Uuid, i32);
 /// Where a replica's log is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Place {
-    /// In this one of the open directories, if it has one yet.
+    /// In the open directory with this index. The log may not exist yet.
     In(usize),
-    /// In a directory that could not be opened. No other one is made meanwhile.
+    /// In a directory that could not be opened. No replacement log is created.
     Closed,
-    /// In a directory that is not there any more: another disk has taken its place, or it is not configured.
+    /// In a directory that was replaced or removed from the configuration.
     Gone {
         /// The open directory that has an older copy.
         copy: Option<usize>,
@@ -30,13 +30,13 @@ pub(crate) enum Place {
 /// The places of all replicas of this node.
 #[derive(Debug)]
 pub(super) struct Places {
-    /// Of the directories that are open, and of those that could not be opened.
+    /// Ids of the open directories and of those that failed to open.
     open: Vec<Uuid>,
     closed: Vec<Uuid>,
     of: HashMap<Key, Place>,
-    /// What clients have asked for, by topic name.
+    /// Requested directories, by topic name and partition.
     preferred: HashMap<(String, i32), usize>,
-    /// `None` while there is one directory, and never was another: then all logs are in that one.
+    /// `None` if there has only ever been one directory.
     notes: Option<Notes>,
 }
 
@@ -53,8 +53,9 @@ impl Places {
         if self.notes.is_none() { Some(Place::In(0)) } else { self.of.get(key).copied() }
     }
 
-    /// Takes what the start has found: all replicas of this node, each with the open directories in which it has a folder. Returns the
-    /// folders that do not count. `prefers(key, a, b)`: the one in `a` is to be taken rather than the one in `b`, whatever is noted.
+    /// Resolves placements from the log directories in which each replica was found at startup.
+    /// Returns the redundant copies. `prefers(key, a, b)` selects the copy in `a` over `b`,
+    /// overriding the placement file.
     pub(super) fn found(
         &mut self,
         replicas: &[(Key, Vec<usize>)],
@@ -80,7 +81,7 @@ impl Places {
                     Some(at)
                 }
                 Place::Gone { copy } => copy,
-                // Nobody can say which has more until that directory is back: all stay.
+                // The copies cannot be compared until that directory returns, so keep them all.
                 Place::Closed => {
                     self.of.insert(*key, place);
                     continue;
@@ -93,11 +94,11 @@ impl Places {
         Ok(extra)
     }
 
-    /// What the notes say of a replica that has folders in these directories; `None`: it is new here.
+    /// Returns the placement of a replica found in these directories, or `None` if it is new.
     fn place_of(&self, key: &Key, found: &[usize]) -> Option<Place> {
         let noted = self.notes.as_ref().and_then(|notes| notes.replicas.get(key));
         let Some(id) = noted else {
-            // What is noted nowhere is in the first directory, unless that one is new.
+            // Unlisted replicas are in the first directory, unless it is new.
             let first = found.iter().find(|at| **at == 0).or(found.first());
             return first.map(|at| Place::In(*at));
         };
@@ -108,7 +109,8 @@ impl Places {
         })
     }
 
-    /// Gives each replica a directory, and notes it. `takes`, `works`: which of them take writes, and which have not failed.
+    /// Assigns and persists directories. `takes` selects the writable ones, and `works` those that
+    /// have not failed.
     pub(super) fn give(
         &mut self,
         replicas: &[(Key, &str)],
@@ -127,7 +129,7 @@ impl Places {
         let mut given = Vec::with_capacity(replicas.len());
         for (key, topic) in replicas {
             let preferred = match self.of.get(key) {
-                // What is there need not be copied from the other replicas.
+                // Reuse the old copy to reduce replication.
                 Some(Place::Gone { copy: copy @ Some(_) }) => *copy,
                 _ => self.preferred.get(&((*topic).to_owned(), key.1)).copied(),
             };
@@ -154,7 +156,7 @@ impl Places {
         Ok(())
     }
 
-    /// Writes the notes if these places are others than they say; they are as they were after an error.
+    /// Persists changed placements, rolling back on error.
     fn note(&mut self, places: &[(Key, usize)]) -> Result<(), DiskError> {
         let Some(notes) = &mut self.notes else { return Ok(()) };
         let mut before = Vec::new();
@@ -186,7 +188,8 @@ impl Places {
         }
     }
 
-    /// The notes of it go with the next ones that are written: until then they say nothing wrong, as nobody has the topic's id again.
+    /// Removes a placement. The file is updated lazily, which is safe because topic ids are never
+    /// reused.
     pub(super) fn forget(&mut self, key: &Key) {
         self.of.remove(key);
         if let Some(notes) = &mut self.notes {

@@ -12,7 +12,7 @@ fn replica(number: u8) -> Key {
     (Uuid([100 + number; 16]), 0)
 }
 
-/// As a start finds them: notes from the disk, and these directories.
+/// Loads placements as at startup.
 fn places(dir: &Path, open: &[Uuid], closed: &[Uuid]) -> Places {
     let disk: Arc<dyn Disk> = Arc::new(OsDisk);
     let notes = Notes::read(&disk, dir).unwrap().unwrap_or_else(|| Notes::new(&disk, dir));
@@ -24,7 +24,7 @@ fn never(_: &Key, _: usize, _: usize) -> bool {
 }
 
 #[test]
-fn new_replicas_go_where_the_fewest_are_and_full_directories_get_none() {
+fn places_replicas_in_least_loaded_writable_directory() {
     let dir = tempfile::tempdir().unwrap();
     let mut places = places(dir.path(), &[FIRST, SECOND, THIRD], &[]);
     assert_eq!(places.found(&[(replica(0), vec![0])], never).unwrap(), []);
@@ -33,7 +33,7 @@ fn new_replicas_go_where_the_fewest_are_and_full_directories_get_none() {
     let at: Vec<_> = (0..6).map(|number| places.get(&replica(number)).unwrap()).collect();
     let expected = [0, 1, 0, 1, 0, 1].map(Place::In);
     assert_eq!(at, expected);
-    // One that somebody has asked for is taken as long as it works.
+    // A requested directory is used unless it has failed.
     places.prefer(("asked".into(), 0), 2);
     places.give(&[(replica(7), "asked")], &[true, true, false], &[true; 3]).unwrap();
     assert_eq!(places.get(&replica(7)), Some(Place::In(2)));
@@ -41,7 +41,7 @@ fn new_replicas_go_where_the_fewest_are_and_full_directories_get_none() {
 
 /// Its replicas must not come back as empty logs that count as in sync.
 #[test]
-fn a_directory_that_was_replaced_or_is_away_is_remembered() {
+fn remembers_replaced_and_offline_directories() {
     let dir = tempfile::tempdir().unwrap();
     let key = replica(0);
     let mut before = places(dir.path(), &[FIRST, SECOND], &[]);
@@ -56,7 +56,7 @@ fn a_directory_that_was_replaced_or_is_away_is_remembered() {
         assert_eq!(found(&[FIRST, SECOND], &[], &[1]), (Place::In(1), vec![]));
         assert_eq!(found(&[FIRST], &[SECOND], &[]), (Place::Closed, vec![]));
         assert_eq!(found(&[FIRST, THIRD], &[], &[]), (Place::Gone { copy: None }, vec![]));
-        // An old copy is a beginning, and counts for nothing else.
+        // An old copy serves only as a starting point.
         assert_eq!(found(&[FIRST, THIRD], &[], &[0]), (Place::Gone { copy: Some(0) }, vec![]));
     }
     let mut places = places(dir.path(), &[FIRST, THIRD], &[]);
@@ -66,7 +66,7 @@ fn a_directory_that_was_replaced_or_is_away_is_remembered() {
 }
 
 #[test]
-fn of_two_folders_the_noted_one_counts_unless_it_has_nothing() {
+fn prefers_recorded_copy_unless_empty() {
     let dir = tempfile::tempdir().unwrap();
     let (in_first, in_second) = (replica(0), replica(1));
     let mut before = places(dir.path(), &[FIRST, SECOND], &[]);
@@ -81,7 +81,7 @@ fn of_two_folders_the_noted_one_counts_unless_it_has_nothing() {
 }
 
 #[test]
-fn notes_that_make_no_sense_are_refused() {
+fn rejects_malformed_placement_file() {
     let dir = tempfile::tempdir().unwrap();
     let disk: Arc<dyn Disk> = Arc::new(OsDisk);
     assert!(Notes::read(&disk, dir.path()).unwrap().is_none());

@@ -14,27 +14,27 @@ use crate::partition::hosted::{Inner, Partition};
 use crate::partition::read::join;
 use crate::partition::registry::Partitions;
 
-/// Bytes that are copied at once, if no batch is larger.
+/// Bytes copied per chunk, unless a batch is larger.
 const CHUNK_BYTES: usize = 1 << 20;
 /// Bytes of the copy that are written before they are synced.
 const UNSYNCED_BYTES: u64 = 64 << 20;
-/// Bytes that the last sync may be left with: writers wait for it.
+/// Maximum bytes left for the final sync, which blocks writers.
 const LAST_UNSYNCED_BYTES: u64 = 8 << 20;
-/// Chunks that are copied at the end while writers wait; where more has come it is copied without the lock first.
+/// Maximum chunks copied while writers are blocked. More are first copied without the lock.
 const LAST_CHUNKS: usize = 4;
 
-/// What a step has led to.
+/// The result of a copy step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Step {
-    /// So many bytes were copied; there may be more.
+    /// This many bytes were copied. More may remain.
     Copied(u64),
-    /// The other directory takes no writes for now.
+    /// The target directory is temporarily unwritable.
     Waits,
-    /// The replica has moved, or does not move any more.
+    /// The move completed or was cancelled.
     Ended,
 }
 
-/// Why a replica stays where it is.
+/// An error that aborts a move.
 #[derive(Debug, Error)]
 enum CopyError {
     #[error("cannot read the log")]
@@ -56,7 +56,7 @@ impl CopyError {
         matches!(self, Self::Read(ReadError::Disk(error)) if error.failure == DiskFailure::NotFound)
     }
 
-    /// What it says of the other directory's disk.
+    /// Returns the target disk's error, if that was the cause.
     fn of_target(&self) -> Option<&DiskError> {
         match self {
             Self::Append(AppendError::Disk(error))
@@ -71,7 +71,7 @@ impl CopyError {
 pub(super) struct Copier {
     partition: Arc<Partition>,
     moving: Arc<Move>,
-    /// The copy, once it was begun.
+    /// The future log, once created.
     future: Option<FutureLog>,
     unsynced: u64,
 }
@@ -81,7 +81,7 @@ impl Copier {
         Self { partition, moving, future: None, unsynced: 0 }
     }
 
-    /// Copies some more, and lets the copy take the log's place when it has everything.
+    /// Copies a chunk, and promotes the future log once it has caught up.
     pub(super) fn step(&mut self, partitions: &Partitions) -> Step {
         let moving = Arc::clone(&self.moving);
         let gate = &moving.to.gate;
@@ -90,7 +90,7 @@ impl Copier {
                 self.moving.has_copy.store(false, Ordering::Release);
                 return Step::Waits;
             }
-            // The copy holds the room that the partitions there wait for.
+            // The copy occupies space that the target's partitions need.
             return self.stay("the target directory is full, or the move was cancelled");
         }
         let error = match self.copy(partitions) {
@@ -102,13 +102,13 @@ impl Copier {
             }
             Err(error) => error,
         };
-        // What the copy's own disk refuses is not mended by reading again.
+        // Rereading cannot fix an error on the target disk.
         let is_cut = error.of_target().is_none() && self.moving.is_cut();
         if is_cut || error.is_of_removed_segment() {
-            // The log was truncated and written again while it was read, or retention was faster.
+            // The read raced with truncation or retention.
             return Step::Copied(0);
         }
-        // Where the disk is full there is room again without the copy.
+        // Deleting the copy frees the space on a full disk.
         let refused = error.of_target().filter(|error| error.failure != DiskFailure::Full);
         if let Some(error) = refused {
             gate.refused(error);
@@ -138,7 +138,7 @@ impl Copier {
             return self.take_place(partitions, future, now_ms);
         }
         if has_all {
-            // What is written meanwhile is copied next, and is less.
+            // Records appended during the flush make a smaller next round.
             future.log.flush()?;
             self.unsynced = 0;
         }
@@ -146,7 +146,7 @@ impl Copier {
         Ok(copied?.map_or(Step::Ended, |(bytes, _)| Step::Copied(bytes)))
     }
 
-    /// The copy, which is begun if there is none. `None`: the replica does not move any more.
+    /// Returns the future log, creating it if needed, or `None` if the move was cancelled.
     fn begun(&mut self, now_ms: i64) -> Result<Option<FutureLog>, CopyError> {
         if let Some(future) = self.future.take() {
             return Ok(Some(future));
@@ -169,7 +169,7 @@ impl Copier {
         is_this && !inner.replica.log().is_failed()
     }
 
-    /// Copies a chunk; gives its bytes, and whether the copy had everything for a moment. `None`: the replica does not move any more.
+    /// Copies a chunk. Returns its size and whether the copy caught up, or `None` if cancelled.
     fn copy_chunk(
         &mut self,
         copy: &mut Log,
@@ -200,7 +200,7 @@ impl Copier {
         Ok(Some((bytes, bytes == 0 || copy.end_offset() >= end)))
     }
 
-    /// Copies the rest while nobody writes, and lets the copy be the replica's log.
+    /// Copies the remainder with writers blocked, and promotes the future log.
     fn take_place(
         &mut self,
         partitions: &Partitions,
@@ -230,7 +230,7 @@ impl Copier {
                 drop(log);
                 remove(to, &partition);
             } else {
-                // The next start may take either log, so both stay, and stay equal.
+                // The next start may use either log, so keep both and keep them identical.
                 inner.replica.log_mut().fail();
             }
             partitions.directories().first().gate.refused(&error);
@@ -256,7 +256,7 @@ impl Copier {
         Ok(Step::Ended)
     }
 
-    /// The copy is not wanted any more, if there is one.
+    /// Discards the future log, if any.
     fn give_up(&mut self) {
         let mut inner = self.partition.inner.lock();
         if inner.moving.as_ref().is_some_and(|known| Arc::ptr_eq(known, &self.moving)) {
@@ -298,7 +298,7 @@ fn source(error: &CopyError) -> String {
     std::error::Error::source(error).map(ToString::to_string).unwrap_or_default()
 }
 
-/// What comes next in the copy.
+/// Reads the next chunk to copy.
 fn read_next(log: &Log, copy: &Log) -> Result<Read, ReadError> {
     // Retention may have been faster than the copy.
     let is_behind = copy.size() == 0 || copy.end_offset() < log.start_offset();
@@ -315,7 +315,7 @@ fn bytes_of(read: Read) -> Result<Bytes, CopyError> {
     join(&slice).map_err(|_| CopyError::Unreadable)
 }
 
-/// Appends batches as they are; gives how many bytes that were.
+/// Appends batches unchanged and returns the byte count.
 fn append(copy: &mut Log, records: Bytes, now_ms: i64) -> Result<u64, CopyError> {
     let mut appended = 0;
     for batch in batches(records) {
@@ -331,7 +331,7 @@ fn append(copy: &mut Log, records: Bytes, now_ms: i64) -> Result<u64, CopyError>
     Ok(appended)
 }
 
-/// Copies what has come since the last look; `false` when that is too much for those who wait.
+/// Copies the remainder. Returns `false` if it is too large to copy while writers wait.
 fn copy_rest(log: &Log, copy: &mut Log, now_ms: i64) -> Result<bool, CopyError> {
     for _ in 0..LAST_CHUNKS {
         // Or all of it was deleted, and the segment is still there.

@@ -1,14 +1,15 @@
-//! Replicas that move from one log directory of this broker to another (AlterReplicaLogDirs, KIP-113).
+//! Replicas that move from one log directory of this broker to another (AlterReplicaLogDirs,
+//! KIP-113).
 //!
-//! A copy of the log, the future log, is filled in the other directory while the replica is written and read. When it has everything, it
-//! takes the log's place under the partition's lock, and the old log is removed. Until its new place is noted
-//! ([`super::directories`]) the old log counts, from then on the new one: a crash at any point leaves one that is whole. The next start
-//! removes a copy that was not complete and begins it anew.
+//! A future log is filled in the target directory while the replica stays online. Once caught up,
+//! it replaces the log under the partition lock, and the old log is deleted. Persisting the new
+//! placement ([`super::directories`]) is the commit point, so a crash always leaves a complete log.
+//! The next start deletes an incomplete copy and restarts the move.
 //!
-//! | file | what |
+//! | file | purpose |
 //! |---|---|
 //! | [`copy`] | one replica's copy, step by step |
-//! | this one | which replicas move; the thread that copies |
+//! | this one | the set of moves and the copy thread |
 
 mod copy;
 #[cfg(test)]
@@ -28,27 +29,27 @@ use super::hosted::{Inner, Partition};
 use super::registry::Partitions;
 use copy::{Copier, Step};
 
-/// No truncation of the log has to be repeated in the copy.
+/// Sentinel for no pending truncation.
 const NO_CUT: i64 = i64::MAX;
-/// Pause while no copy can be written, and the longest one that a limit of bytes makes at once.
+/// Delay while no target is writable, and the longest single throttle sleep.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// A move that is under way, as the replica's other callers see it.
+/// The shared state of a move in progress.
 #[derive(Debug)]
 pub(crate) struct Move {
-    /// Where the replica goes.
     pub(crate) to: Arc<Directory>,
-    /// Where the copy ends, and its bytes.
+    /// The copy's end offset and size.
     end: AtomicI64,
     bytes: AtomicU64,
-    /// The log was truncated to this offset since the copy took note of it.
+    /// A truncation offset not yet applied to the copy.
     cut: AtomicI64,
-    /// A copy is there, or is being made. It must not miss the end of a transaction whose records it has: compaction waits for it.
+    /// Whether a copy exists or is being created. Compaction waits, so the copy misses no
+    /// transaction markers.
     pub(super) has_copy: AtomicBool,
 }
 
 impl Move {
-    /// `start`: where the log begins, and the copy with it.
+    /// Creates a move that copies from log start offset `start`.
     fn new(to: &Arc<Directory>, start: i64) -> Arc<Self> {
         Arc::new(Self {
             to: Arc::clone(to),
@@ -63,20 +64,20 @@ impl Move {
         self.cut.load(Ordering::Acquire) != NO_CUT
     }
 
-    /// The log was truncated.
+    /// Records a truncation of the source log.
     pub(super) fn cut(&self, end: i64) {
         self.cut.fetch_min(end, Ordering::AcqRel);
     }
 }
 
-/// The moves that the copying thread has not begun yet, and how fast it may copy.
+/// The queue of pending moves and their rate limit.
 #[derive(Debug, Default)]
 pub(super) struct Moves {
     waiting: Mutex<Vec<(Arc<Partition>, Arc<Move>)>>,
     wanted: Notify,
     /// `replica.alter.log.dirs.io.max.bytes.per.second`; 0: no limit is known yet.
     bytes_per_second: AtomicU64,
-    /// Moves that the process before has begun: the replica, and the directory that it was to go to.
+    /// Moves interrupted by a restart, with their targets.
     left: Mutex<Vec<(Key, Arc<Directory>)>>,
 }
 
@@ -86,7 +87,7 @@ impl Moves {
         self.bytes_per_second.store(limit, Ordering::Relaxed);
     }
 
-    /// The process before was copying this replica's log to that directory.
+    /// Records a move interrupted by a restart.
     pub(super) fn were_left(&self, key: Key, to: &Arc<Directory>) {
         self.left.lock().push((key, Arc::clone(to)));
     }
@@ -100,7 +101,7 @@ impl Inner {
 }
 
 impl Partition {
-    /// Bytes of the future log, how many records it lacks, and its directory; `None` when the replica does not move.
+    /// Returns the future log's size, lag and directory, if the replica is moving.
     pub(crate) fn future(&self) -> Option<(u64, i64, Arc<Directory>)> {
         let inner = self.inner.lock();
         let moving = inner.moving.as_ref()?;
@@ -110,11 +111,12 @@ impl Partition {
 }
 
 impl Partitions {
-    /// Begins to move a replica to the log directory at `path`, or ends a move where it is there already. A replica that this broker does
-    /// not have yet gets its log there when it comes.
+    /// Starts moving a replica to `path`, or cancels the move if it is already there. For a replica
+    /// not yet hosted, sets the preferred directory.
     ///
     /// # Errors
-    /// LOG_DIR_NOT_FOUND, KAFKA_STORAGE_ERROR; REPLICA_NOT_AVAILABLE when the replica is yet to come, as in Kafka.
+    /// LOG_DIR_NOT_FOUND, KAFKA_STORAGE_ERROR or, as in Kafka, REPLICA_NOT_AVAILABLE if the replica
+    /// is not yet hosted.
     pub(crate) fn move_replica(
         &self,
         topic: &str,
@@ -155,7 +157,7 @@ impl Partitions {
         self.moves.wanted.notify_one();
     }
 
-    /// Begins the moves again that the process before has not ended. The logs are open by now.
+    /// Restarts interrupted moves once the logs are open.
     pub(super) fn begin_left_moves(&self) {
         let left = std::mem::take(&mut *self.moves.left.lock());
         let view = self.view();
@@ -167,7 +169,7 @@ impl Partitions {
         }
     }
 
-    /// Copies what is to move, on a thread that may block. Runs until `shutdown`.
+    /// Executes moves on a blocking thread until `shutdown`.
     pub(crate) async fn run_moves(self: Arc<Self>, shutdown: CancellationToken) {
         while shutdown.run_until_cancelled(self.moves.wanted.notified()).await.is_some() {
             let (partitions, stop) = (Arc::clone(&self), shutdown.clone());
@@ -178,7 +180,7 @@ impl Partitions {
         }
     }
 
-    /// Works off all moves, a part of each in turn.
+    /// Runs all moves round-robin.
     fn copy_all(&self, is_stopped: &dyn Fn() -> bool) {
         let mut copiers: Vec<Copier> = Vec::new();
         loop {
@@ -205,7 +207,7 @@ impl Partitions {
         }
     }
 
-    /// Keeps to the limit of bytes.
+    /// Sleeps to enforce the rate limit.
     fn pause_after(&self, copied: u64, is_stopped: &dyn Fn() -> bool) {
         let limit = self.moves.bytes_per_second.load(Ordering::Relaxed);
         let Some(ms) = copied.saturating_mul(1000).checked_div(limit) else { return };

@@ -91,13 +91,13 @@ fn a_replica_moves_while_it_is_written() {
     assert_eq!(values(&partition), expected);
 }
 
-/// So that a copy takes more than one step.
+/// Returns a value large enough that copying takes several steps.
 fn large(first: char) -> String {
     first.to_string().repeat(700_000)
 }
 
 #[test]
-fn a_move_that_a_kill_has_ended_is_made_after_the_next_start() {
+fn interrupted_move_resumes_after_restart() {
     let root = tempfile::tempdir().unwrap();
     let image = image_of(TOPIC, 1, 0);
     let hosted = start(root.path(), &image);
@@ -125,7 +125,7 @@ fn a_move_that_a_kill_has_ended_is_made_after_the_next_start() {
 }
 
 #[test]
-fn a_log_that_waits_for_room_elsewhere_is_compacted_meanwhile() {
+fn compacts_log_while_move_waits_for_space() {
     let root = tempfile::tempdir().unwrap();
     let hosted = start(root.path(), &image_of(TOPIC, 1, 0));
     let partition = hosted.get("t", 0).unwrap();
@@ -158,7 +158,7 @@ fn take(partition: &Arc<Partition>, value: &str) {
 }
 
 #[test]
-fn what_is_truncated_during_a_move_does_not_come_back() {
+fn truncation_during_move_applies_to_copy() {
     let root = tempfile::tempdir().unwrap();
     let image = image(TOPIC, &[2, NODE]);
     let hosted = start(root.path(), &image);
@@ -185,16 +185,16 @@ fn what_is_truncated_during_a_move_does_not_come_back() {
     assert_eq!(values, [large('a'), large('x'), "y".to_owned()]);
 }
 
-/// The new place could not be noted: the old log counts, and the copy, which was complete, is not removed.
+/// The old log stays authoritative, and the complete copy is not deleted.
 #[test]
-fn a_crash_before_the_new_place_is_noted_leaves_the_old_log() {
+fn crash_before_placement_is_persisted_keeps_old_log() {
     let root = tempfile::tempdir().unwrap();
     let image = image_of(TOPIC, 1, 0);
     let hosted = start(root.path(), &image);
     let partition = hosted.get("t", 0).unwrap();
     append(&partition, "x");
     FlushTarget::flush(&*partition).unwrap();
-    // No file can be written to a folder's name.
+    // A directory at this path makes the write fail.
     let in_the_way = root.path().join("a/replica-directories.tmp");
     std::fs::create_dir(&in_the_way).unwrap();
     hosted.move_replica("t", 0, &name_of(root.path(), "b")).unwrap();
@@ -211,9 +211,9 @@ fn a_crash_before_the_new_place_is_noted_leaves_the_old_log() {
     assert!(root.path().join(format!("b/t-0.{TOPIC}-stray")).exists());
 }
 
-/// The notes name the copy, though nobody knows whether they are durable: what the old log took now would be missing after a restart.
+/// The new placement may or may not be durable, so appends to the old log could be lost on restart.
 #[test]
-fn a_log_takes_no_records_while_its_place_is_in_doubt() {
+fn rejects_appends_while_placement_is_uncertain() {
     let root = tempfile::tempdir().unwrap();
     let image = image_of(TOPIC, 2, 0);
     let is_broken = Arc::new(AtomicBool::new(false));

@@ -1,4 +1,4 @@
-//! An image costs what has changed in it.
+//! Checks that applying an image touches only what changed.
 
 use quorum::record::{ConfigResource, MetadataRecord, PartitionRecord};
 
@@ -18,7 +18,7 @@ fn topic(name: &str, topic_id: Uuid, node: i32) -> [MetadataRecord; 2] {
 }
 
 #[test]
-fn only_topics_that_have_changed_are_hosted_anew() {
+fn updates_only_changed_topics() {
     let dir = tempfile::tempdir().unwrap();
     let hosted = partitions(dir.path());
     let mut image = Arc::<MetadataImage>::default();

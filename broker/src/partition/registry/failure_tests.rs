@@ -1,4 +1,4 @@
-//! Disks that fail, and two things at once.
+//! Tests for disk failures and races.
 
 use std::io::ErrorKind;
 use std::path::Path;
@@ -16,13 +16,13 @@ use super::*;
 use crate::partition::waiters::CommitWait;
 use crate::partition::{LogDirGate, Produce};
 
-/// Long enough for any flush; a wait that is over ends at once.
+/// A generous timeout for any flush.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// What the next calls of a disk do.
+/// Faults to inject into the next disk calls.
 #[derive(Default)]
 struct Faults {
-    /// A late write of a segment has failed. As Linux does, the disk reports it once: to the first sync.
+    /// A failed writeback. As on Linux, only the first sync reports it.
     late_write: AtomicBool,
     reads: AtomicBool,
 }
@@ -60,7 +60,7 @@ fn outcome(wait: &Arc<CommitWait>) -> Option<ErrorCode> {
 }
 
 #[test]
-fn what_a_failed_sync_covered_is_never_acknowledged_and_the_stop_is_not_clean() {
+fn failed_sync_is_never_acknowledged_and_prevents_clean_shutdown() {
     let dir = tempfile::tempdir().unwrap();
     let faults = Arc::default();
     let (hosted, failed) = flaky_partitions(dir.path(), &faults);
@@ -87,22 +87,22 @@ fn what_a_failed_sync_covered_is_never_acknowledged_and_the_stop_is_not_clean() 
     assert!(!LogDir::open(Arc::new(OsDisk), dir.path()).unwrap().was_clean());
 }
 
-/// Its followers would wait for it, and its producers be refused, for as long as it leads.
+/// As leader it would otherwise stall its followers and reject its producers.
 #[test]
-fn a_log_that_can_write_no_more_ends_the_process() {
+fn unwritable_log_stops_process() {
     let dir = tempfile::tempdir().unwrap();
     let (hosted, failed) = flaky_partitions(dir.path(), &Arc::default());
     hosted.apply(&image(Uuid([1; 16]), &[NODE]));
     let partition = hosted.get("t", 0).unwrap();
     std::fs::remove_dir_all(dir.path().join("t-0")).unwrap();
-    // Records can be written still, to a file without a name; nothing else can.
+    // Appends to the unlinked file still succeed, but other writes fail.
     let wait = produce(&partition).unwrap();
     assert_eq!(outcome(&wait), Some(ErrorCode::KAFKA_STORAGE_ERROR));
     let why = failed.borrow().clone().expect("the disk is marked as failed");
     assert!(why.contains("t-0"), "{why}");
 }
 
-/// Consumers and followers would be stuck at a bad sector while others have what was in it.
+/// Otherwise readers would be stuck at a bad sector that other replicas can serve.
 #[test]
 fn a_leader_that_cannot_read_hands_over_where_another_can_lead() {
     let dir = tempfile::tempdir().unwrap();
@@ -113,7 +113,7 @@ fn a_leader_that_cannot_read_hands_over_where_another_can_lead() {
     let partition = hosted.get("t", 0).unwrap();
     append(&partition, "x");
     for _ in 0..2 {
-        // What nobody writes to is not kept in memory.
+        // Evict the idle partition's in-memory tail.
         hosted.clean_up(0, i64::MAX);
     }
     let read = || partition.read_own(0, 1_000, -1).map(|bytes| bytes.len());
@@ -150,9 +150,9 @@ fn leader_epochs_may_follow_each_other_faster_than_flushes() {
     assert_eq!(log.epochs().entries().len(), 500);
 }
 
-/// Housekeeping knows nothing of images that are being applied.
+/// Housekeeping runs concurrently with image application.
 #[test]
-fn checkpoints_while_topics_are_made_anew_do_not_harm_them() {
+fn concurrent_checkpoints_do_not_harm_recreated_topics() {
     const PARTITIONS: i32 = 20;
     const TOPICS: u8 = 12;
     let dir = tempfile::tempdir().unwrap();
@@ -209,7 +209,7 @@ fn in_two_directories(root: &Path) -> (Partitions, MetadataImage) {
 }
 
 #[test]
-fn a_full_or_failed_directory_takes_only_its_own_partitions_along() {
+fn full_or_failed_directory_affects_only_its_partitions() {
     for (kind, is_served) in [(ErrorKind::StorageFull, true), (ErrorKind::Other, false)] {
         let root = tempfile::tempdir().unwrap();
         let (hosted, image) = in_two_directories(root.path());
@@ -228,9 +228,9 @@ fn a_full_or_failed_directory_takes_only_its_own_partitions_along() {
     }
 }
 
-/// Where every disk is full each replica would leave it to the next one, and only the last would count.
+/// If all disks are full, replicas would otherwise withdraw in turn until one is left.
 #[test]
-fn a_replica_in_a_full_directory_stays_where_too_few_are_in_sync() {
+fn replica_on_full_disk_stays_if_isr_is_too_small() {
     let root = tempfile::tempdir().unwrap();
     let (hosted, mut image) = in_two_directories(root.path());
     let value = Some("2".to_owned());

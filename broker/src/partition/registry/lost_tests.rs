@@ -1,4 +1,4 @@
-//! Logs that were here and are gone, as others are told.
+//! Tests for reporting lost logs.
 
 use protocol::Uuid;
 use quorum::record::{MetadataRecord, PartitionChange};
@@ -10,7 +10,7 @@ use super::*;
 
 const TOPIC: Uuid = Uuid([1; 16]);
 
-/// A replica that is not in sync, and whose folder somebody has removed.
+/// Creates an out-of-sync replica whose directory was deleted.
 fn removed_out_of_sync(dir: &std::path::Path) -> (Partitions, Arc<MetadataImage>) {
     let before = LogDir::open(Arc::new(OsDisk), dir).unwrap();
     before.write_checkpoints([(("t".into(), 0), 7, 0)]).unwrap();
@@ -25,9 +25,9 @@ fn changed(image: &MetadataImage, change: PartitionChange) -> Arc<MetadataImage>
     Arc::new(image)
 }
 
-/// An unclean election must not take it for one that has most records.
+/// An unclean election must not assume that it has records.
 #[test]
-fn a_replica_out_of_sync_reports_a_lost_log_before_it_begins_another() {
+fn out_of_sync_replica_reports_lost_log_before_recreating() {
     let dir = tempfile::tempdir().unwrap();
     let (hosted, image) = removed_out_of_sync(dir.path());
     hosted.apply(&image);
@@ -43,9 +43,9 @@ fn a_replica_out_of_sync_reports_a_lost_log_before_it_begins_another() {
     assert!(hosted.withdrawals(&noted).is_empty());
 }
 
-/// Controllers of older versions refuse the withdrawal, or take it and note nothing.
+/// Older controllers reject the withdrawal, or accept it without recording it.
 #[test]
-fn a_lost_log_is_begun_anew_though_the_metadata_says_nothing_of_it() {
+fn recreates_lost_log_without_metadata_confirmation() {
     let decided =
         IsrOutcome::Decided { leader: 2, leader_epoch: 0, partition_epoch: 1, isr: vec![2] };
     for (outcome, attempts) in [(IsrOutcome::Unknown, 5), (decided, 1)] {

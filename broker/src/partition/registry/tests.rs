@@ -128,9 +128,9 @@ fn names(dir: &Path) -> Vec<String> {
     names
 }
 
-/// Images are applied by whoever has time, always the newest one: what is between may never be seen.
+/// Only the latest image is applied, so intermediate ones may be skipped.
 #[test]
-fn a_topic_that_was_deleted_and_made_anew_between_two_images_keeps_its_new_log() {
+fn topic_recreated_between_images_keeps_new_log() {
     let dir = tempfile::tempdir().unwrap();
     let (old, new) = (Uuid([1; 16]), Uuid([2; 16]));
     let hosted = partitions(dir.path());
@@ -154,7 +154,7 @@ fn a_topic_that_was_deleted_and_made_anew_between_two_images_keeps_its_new_log()
 }
 
 #[test]
-fn a_replica_that_another_node_gets_goes_with_its_folder() {
+fn deletes_directory_of_reassigned_replica() {
     let dir = tempfile::tempdir().unwrap();
     let topic = Uuid([1; 16]);
     let hosted = partitions(dir.path());
@@ -166,7 +166,7 @@ fn a_replica_that_another_node_gets_goes_with_its_folder() {
 }
 
 #[test]
-fn what_was_deleted_while_the_node_was_down_is_put_aside_under_its_own_id() {
+fn sets_aside_topic_deleted_during_downtime_under_its_id() {
     let dir = tempfile::tempdir().unwrap();
     let ids = [Uuid([1; 16]), Uuid([2; 16]), Uuid([3; 16])];
     for id in ids {
@@ -182,8 +182,8 @@ fn what_was_deleted_while_the_node_was_down_is_put_aside_under_its_own_id() {
     assert_eq!(names(dir.path()), want);
 }
 
-/// Found by the simulation (seed 3000235 of everything): a partition whose checkpoint could not be synced stayed offline, in a
-/// process that went on as if its disk were sound.
+/// Simulation seed 3000235 (everything): after a failed checkpoint sync, a partition stayed offline
+/// while the process kept running.
 #[test]
 fn a_write_that_fails_while_a_log_is_opened_ends_the_process() {
     let dir = tempfile::tempdir().unwrap();
@@ -192,7 +192,7 @@ fn a_write_that_fails_while_a_log_is_opened_ends_the_process() {
     drop(before);
     let failed = Arc::new(watch::Sender::new(None));
     let hosted = with_gate(dir.path(), LogDirGate::new(Arc::clone(&failed)));
-    // The old entry must go before the new log begins, and no file can be renamed to a folder's name.
+    // The old entry must be removed first, and a directory at this path makes the rename fail.
     let checkpoint = dir.path().join("recovery-point-offset-checkpoint");
     std::fs::remove_file(&checkpoint).unwrap();
     std::fs::create_dir(&checkpoint).unwrap();
@@ -203,7 +203,7 @@ fn a_write_that_fails_while_a_log_is_opened_ends_the_process() {
 }
 
 #[test]
-fn a_log_that_cannot_be_read_is_offline_alone() {
+fn unreadable_log_takes_only_its_partition_offline() {
     let dir = tempfile::tempdir().unwrap();
     let failed = Arc::new(watch::Sender::new(None));
     let hosted = with_gate(dir.path(), LogDirGate::new(Arc::clone(&failed)));
@@ -213,9 +213,9 @@ fn a_log_that_cannot_be_read_is_offline_alone() {
     assert_eq!(*failed.borrow(), None);
 }
 
-/// With an entry in the checkpoints and no folder, every replica of the new topic would say that its disk has lost it.
+/// A checkpoint entry without a directory would make every new replica report a lost log.
 #[test]
-fn a_topic_that_is_made_anew_after_a_kill_has_lost_nothing() {
+fn topic_recreated_after_kill_is_not_reported_lost() {
     let nobody = Arc::new(MetadataImage::default());
     let (old, new) = (image(Uuid([1; 16]), &[NODE, 2]), image(Uuid([2; 16]), &[NODE, 2]));
     for deleted_while_down in [false, true] {
@@ -232,7 +232,7 @@ fn a_topic_that_is_made_anew_after_a_kill_has_lost_nothing() {
         drop((partition, hosted));
         let hosted = partitions(dir.path());
         hosted.put_strays_aside(&new).unwrap();
-        // It is killed once more before it has made the new log.
+        // Kill the broker again before it creates the new log.
         drop(hosted);
         let hosted = partitions(dir.path());
         hosted.put_strays_aside(&new).unwrap();
@@ -243,14 +243,14 @@ fn a_topic_that_is_made_anew_after_a_kill_has_lost_nothing() {
 
 /// Older versions have left entries of deleted topics in the checkpoints.
 #[test]
-fn what_older_versions_say_of_deleted_topics_is_dropped_at_the_start() {
+fn drops_stale_checkpoint_entries_at_startup() {
     let dir = tempfile::tempdir().unwrap();
     let before = LogDir::open(Arc::new(OsDisk), dir.path()).unwrap();
     before.write_checkpoints([(("t".into(), 0), 7, 0)]).unwrap();
     drop(before);
     let image = image(Uuid([1; 16]), &[NODE, 2]);
     for (first, expected) in [
-        // It is on this node: the disk has lost it.
+        // The replica is assigned to this node, so its log was lost.
         (&image, Err(ErrorCode::KAFKA_STORAGE_ERROR)),
         (&Arc::new(MetadataImage::default()), Ok(0)),
     ] {
@@ -262,9 +262,9 @@ fn what_older_versions_say_of_deleted_topics_is_dropped_at_the_start() {
     }
 }
 
-/// Consumers that are sent to a nearer replica compute from it how far they are behind.
+/// Consumers redirected to a closer replica use it to compute their lag.
 #[test]
-fn an_answer_without_records_tells_how_far_transactions_are_decided() {
+fn empty_response_includes_last_stable_offset() {
     let dir = tempfile::tempdir().unwrap();
     let hosted = partitions(dir.path());
     hosted.apply(&image(Uuid([1; 16]), &[NODE]));

@@ -1,4 +1,4 @@
-//! The partitions of one moment.
+//! An immutable snapshot of the partitions.
 
 use std::sync::Arc;
 
@@ -7,18 +7,18 @@ use quorum::PagedMap;
 
 use crate::partition::Partition;
 
-/// One partition of a topic, as far as this broker is concerned.
+/// The local state of one partition.
 #[derive(Debug, Clone)]
 pub(crate) enum Slot {
     /// It is not on this broker.
     Elsewhere,
-    /// It is served.
     Online(Arc<Partition>),
-    /// Its log could not be opened; the log says why.
+    /// Its log could not be opened. The cause is logged.
     Offline,
-    /// The disk had no room, or the process no descriptor, for what opening it takes: it is opened when there is.
+    /// Opening ran out of disk space or descriptors, and will be retried.
     NoRoom,
-    /// Its log was here and is gone. An empty one takes its place once the controller knows: see [`crate::partition::withdrawals`].
+    /// Its log was here and is gone. An empty one takes its place once the controller knows: see
+    /// [`crate::partition::withdrawals`].
     Lost,
 }
 
@@ -44,7 +44,7 @@ impl HostedTopic {
         }
     }
 
-    /// Whether there are partitions that may be opened later, though the metadata says nothing new of them.
+    /// Returns whether any partition may be opened later without a metadata change.
     fn may_open(&self) -> bool {
         self.slots.iter().any(|slot| matches!(slot, Slot::NoRoom | Slot::Lost))
     }
@@ -54,7 +54,6 @@ impl HostedTopic {
         self.slots.iter().filter(|slot| !matches!(slot, Slot::Online(_) | Slot::Elsewhere)).count()
     }
 
-    /// Its partitions that are served.
     pub(crate) fn online(&self) -> impl Iterator<Item = &Arc<Partition>> {
         self.slots.iter().filter_map(|slot| match slot {
             Slot::Online(partition) => Some(partition),
@@ -63,10 +62,11 @@ impl HostedTopic {
     }
 }
 
-/// A topic as it was and as it is; `None` where there is none.
+/// A topic before and after a change, or `None` where it does not exist.
 type Change<'a> = (Option<&'a Arc<HostedTopic>>, Option<&'a Arc<HostedTopic>>);
 
-/// All topics at one moment. A request takes it once: further lookups cost no lock. The next view is a clone with what has changed.
+/// A snapshot of all topics. A request loads it once and then needs no locks. Updates publish a
+/// modified clone.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct PartitionsView {
     by_name: PagedMap<Str, Arc<HostedTopic>>,
@@ -77,12 +77,10 @@ pub(crate) struct PartitionsView {
 }
 
 impl PartitionsView {
-    /// A topic by name.
     pub(crate) fn by_name(&self, name: &str) -> Option<&Arc<HostedTopic>> {
         self.by_name.get(name)
     }
 
-    /// A topic by id.
     pub(crate) fn by_id(&self, id: &Uuid) -> Option<&Arc<HostedTopic>> {
         self.by_id.get(id)
     }
@@ -91,27 +89,27 @@ impl PartitionsView {
         self.by_id.values()
     }
 
-    /// Every partition that is served.
     pub(crate) fn online(&self) -> impl Iterator<Item = &Arc<Partition>> {
         self.by_name.values().flat_map(|topic| topic.online())
     }
 
-    /// The topics whose entries are others than in `before`.
+    /// Returns the topics changed since `before`.
     pub(crate) fn changes_since<'a>(&'a self, before: &'a Self) -> Vec<Change<'a>> {
         self.by_id.differences(&before.by_id, Arc::ptr_eq)
     }
 
-    /// Topics with partitions that may be opened later, though the metadata says nothing new of them.
+    /// Returns topics with partitions that may be opened later without a metadata change.
     pub(super) fn unopened(&self) -> impl Iterator<Item = &Arc<HostedTopic>> {
         self.unopened.values()
     }
 
-    /// How many partitions are served, and how many should be and are not.
+    /// Returns the numbers of online and offline partitions.
     pub(super) fn counts(&self) -> (usize, usize) {
         (self.online, self.offline)
     }
 
-    /// Adds a topic, or replaces the one with its id. Another topic of its name must have been removed.
+    /// Adds a topic, or replaces the one with its id. Another topic of its name must have been
+    /// removed.
     pub(super) fn insert(&mut self, topic: Arc<HostedTopic>) {
         self.remove(&topic.id);
         self.online += topic.online().count();

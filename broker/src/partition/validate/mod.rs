@@ -1,9 +1,10 @@
-//! What a produced batch must be (Kafka's `ProduceRequest.validateRecords`, `LogValidator`, `UnifiedLog`).
+//! Validation of produced batches (Kafka's `ProduceRequest.validateRecords`, `LogValidator`,
+//! `UnifiedLog`).
 //!
-//! A batch that is not compressed is walked record by record without copying. A compressed one is decompressed only
-//! where that is needed: to look for keys in a compacted topic, to compress it otherwise, to bound old timestamps, to
-//! correct a header that cannot be right, or where `log.check.compressed.batches` says so. Its header is checked in any
-//! case; its CRC says that the producer meant these bytes.
+//! Uncompressed batches are validated record by record without copying. A compressed batch is
+//! decompressed only to check keys for a compacted topic, recompress, bound old timestamps, repair
+//! an invalid header, or if `log.check.compressed.batches` is set. The header and CRC are always
+//! checked.
 
 mod records;
 
@@ -17,7 +18,7 @@ use super::settings::TopicSettings;
 /// First versions of Produce and Fetch whose clients know zstd (KIP-110).
 const ZSTD_PRODUCE_VERSION: i16 = 7;
 
-/// Checks what a client sent for one partition, and compresses it anew if the topic says so.
+/// Validates one partition's records and recompresses them if the topic requires it.
 pub(super) fn produced(
     records: Option<&Bytes>,
     settings: &TopicSettings,
@@ -70,7 +71,7 @@ pub(super) fn produced(
             check_size(&batch, settings)?;
             Ok(batch)
         }
-        // Retention and searches by time go by the header.
+        // Retention and timestamp lookups rely on the header.
         None if create_time && newest != header.max_timestamp => {
             Ok(batch.with_max_timestamp(newest))
         }
@@ -78,7 +79,7 @@ pub(super) fn produced(
     }
 }
 
-/// `max.message.bytes` is of a batch as it is sent, and as it is stored.
+/// Checks `max.message.bytes`, which applies both as sent and as stored.
 fn check_size(batch: &Batch, settings: &TopicSettings) -> Result<(), Refusal> {
     let (size, max) = (batch.bytes().len(), settings.max_message_bytes);
     if size <= max {
@@ -103,7 +104,8 @@ fn one_batch(records: Option<&Bytes>) -> Result<Batch, Refusal> {
     Ok(batch)
 }
 
-/// Only when `compression.type` is not `producer` and not the producer's: every record is decoded and copied.
+/// Recompresses a batch whose codec differs from `compression.type`. Decodes and copies every
+/// record.
 fn compress_anew(batch: &Batch, codec: Compression, level: Option<i32>) -> Result<Batch, Refusal> {
     let failed = |e: RecordsError| refuse(ErrorCode::CORRUPT_MESSAGE, e);
     let header = batch.header();

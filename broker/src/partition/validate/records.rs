@@ -1,4 +1,4 @@
-//! The records of a produced batch, one by one.
+//! Per-record validation of produced batches.
 
 use protocol::ErrorCode;
 use protocol::records::{Batch, LeanRecords, NO_TIMESTAMP, TimestampType, record_body};
@@ -7,9 +7,9 @@ use super::refuse;
 use crate::partition::hosted::Refusal;
 use crate::partition::settings::TopicSettings;
 
-/// What a compressed batch may decompress to, as a multiple of `max.message.bytes`, where it must be looked into.
+/// Maximum decompressed size, as a multiple of `max.message.bytes`.
 const MAX_EXPANSION: usize = 128;
-/// Records that one answer names as bad.
+/// Maximum record errors per response.
 const MAX_RECORD_ERRORS: usize = 100;
 
 /// Checks every record; returns the newest timestamp.

@@ -10,7 +10,7 @@ fn batch(codec: Compression, key: Option<&[u8]>, timestamp: i64) -> Bytes {
     builder.build().unwrap()
 }
 
-/// Sets the newest timestamp in the header of a batch, as producers have got it wrong.
+/// Overwrites the header's max timestamp, as buggy producers do.
 fn with_newest(batch: &Bytes, timestamp: i64) -> Bytes {
     Batch::parse(batch).unwrap().with_max_timestamp(timestamp).bytes().clone()
 }
@@ -24,7 +24,7 @@ fn check(records: &Bytes, settings: &TopicSettings) -> Result<Batch, ErrorCode> 
 }
 
 #[test]
-fn a_plain_batch_passes_as_it_is() {
+fn accepts_plain_batch_unchanged() {
     for codec in [Compression::None, Compression::Lz4, Compression::Zstd] {
         let bytes = batch(codec, None, NOW);
         assert_eq!(check(&bytes, &TopicSettings::default()).unwrap().bytes(), &bytes);
@@ -32,7 +32,7 @@ fn a_plain_batch_passes_as_it_is() {
 }
 
 #[test]
-fn exactly_one_batch_is_asked_for() {
+fn requires_exactly_one_batch() {
     let settings = TopicSettings::default();
     let one = batch(Compression::None, None, NOW);
     let two = Bytes::from([&one[..], &one[..]].concat());
@@ -47,9 +47,9 @@ fn exactly_one_batch_is_asked_for() {
 }
 
 #[test]
-fn a_flipped_bit_anywhere_is_refused() {
+fn rejects_any_bit_flip() {
     let one = batch(Compression::None, None, NOW);
-    // Base offset and leader epoch are the broker's to set; everything else must hold.
+    // Skip the base offset and leader epoch, which the broker sets.
     for at in (8..12).chain(16..one.len()) {
         let mut bytes = one.to_vec();
         bytes[at] ^= 1;
@@ -58,7 +58,7 @@ fn a_flipped_bit_anywhere_is_refused() {
 }
 
 #[test]
-fn too_large_too_new_and_unkeyed() {
+fn rejects_oversized_future_and_keyless_records() {
     let bytes = batch(Compression::Gzip, None, NOW);
     let small = TopicSettings { max_message_bytes: 50, ..Default::default() };
     assert_eq!(check(&bytes, &small).unwrap_err(), ErrorCode::MESSAGE_TOO_LARGE);
@@ -81,7 +81,7 @@ fn too_large_too_new_and_unkeyed() {
 }
 
 #[test]
-fn old_producers_cannot_have_meant_zstd() {
+fn rejects_zstd_from_old_producers() {
     let bytes = batch(Compression::Zstd, None, NOW);
     let refusal = produced(Some(&bytes), &TopicSettings::default(), version(6), NOW).unwrap_err();
     assert_eq!(refusal.code, ErrorCode::UNSUPPORTED_COMPRESSION_TYPE);
@@ -98,7 +98,7 @@ fn the_topics_codec_wins() {
 }
 
 #[test]
-fn control_batches_and_transactions_without_an_id_are_not_for_clients() {
+fn rejects_control_batches_and_transactions_without_id() {
     let mut builder = BatchBuilder::new(Compression::None);
     builder.append(NOW, None, None, &[]).unwrap();
     builder.set_control(true);
@@ -121,21 +121,22 @@ fn control_batches_and_transactions_without_an_id_are_not_for_clients() {
 }
 
 #[test]
-fn the_newest_timestamp_is_that_of_the_records() {
+fn derives_max_timestamp_from_records() {
     let settings = TopicSettings::default();
     for codec in [Compression::None, Compression::Lz4] {
         let right = batch(codec, None, NOW);
         let wrong = with_newest(&right, -1);
         assert_eq!(check(&wrong, &settings).unwrap().bytes(), &right, "{codec:?}");
     }
-    // Not compressed, a header is never believed; compressed, one that may be right only without the strict check.
+    // An uncompressed batch's header is always verified. A plausible compressed one is verified
+    // only in strict mode.
     let late = with_newest(&batch(Compression::None, None, NOW), NOW + 60_000);
     assert_eq!(check(&late, &settings).unwrap().header().max_timestamp, NOW);
     let late = with_newest(&batch(Compression::Zstd, None, NOW), NOW + 60_000);
     assert_eq!(check(&late, &settings).unwrap().header().max_timestamp, NOW + 60_000);
     let strict = TopicSettings { check_compressed: true, ..settings };
     assert_eq!(check(&late, &strict).unwrap().header().max_timestamp, NOW);
-    // Hidden behind a header, a timestamp from the future is found as well.
+    // A future timestamp is detected even if the header hides it.
     let future = with_newest(&batch(Compression::None, None, NOW + 3_600_001), NOW);
     assert_eq!(check(&future, &strict).unwrap_err(), ErrorCode::INVALID_TIMESTAMP);
 }

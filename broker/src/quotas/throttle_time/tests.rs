@@ -4,7 +4,7 @@ use protocol::messages::{MetadataRequest, MetadataResponse, ProduceResponse};
 use super::*;
 
 #[test]
-fn every_response_has_the_field_where_its_schema_has_it() {
+fn field_positions_match_schemas() {
     for &key in ApiKey::ALL {
         let path = format!(
             "{}/../common/protocol/schemas/{}Response.json",
@@ -30,7 +30,7 @@ fn every_response_has_the_field_where_its_schema_has_it() {
     }
 }
 
-/// What a client reads in each version after 77 ms were written into an empty response.
+/// Writes 77 ms into an empty response of each version and decodes it.
 fn written<R: Request>() -> impl Iterator<Item = (i16, R::Response)> {
     R::VERSIONS.map(|version| {
         let response = frame::encode_response(R::KEY, version, 5, &R::Response::default()).unwrap();

@@ -5,7 +5,7 @@ use security::sasl::scram::{Credential, Hash};
 
 use super::*;
 
-/// Everybody's password is `pw`. A token is the time at which it expires.
+/// Accounts in which every password is `pw` and a token is its expiry time.
 struct Everybody;
 
 impl Accounts for Everybody {
@@ -42,7 +42,7 @@ fn is_closed(login: &mut Login, api: ApiKey, now: u64) -> bool {
 }
 
 #[test]
-fn before_the_login_only_the_versions_are_served_and_only_once() {
+fn allows_only_one_api_versions_before_authentication() {
     let mut login = Login::default();
     for api in (0..200).filter_map(|key: i16| ApiKey::try_from(key).ok()) {
         assert!(matches!(api, ApiVersions | SaslHandshake) || is_closed(&mut login, api, 0));
@@ -55,7 +55,7 @@ fn before_the_login_only_the_versions_are_served_and_only_once() {
 }
 
 #[test]
-fn a_session_without_an_end_is_not_renewed() {
+fn non_expiring_session_is_not_renewed() {
     let mut login = Login::default();
     assert_eq!(log_in(&mut login, "\0a\0pw", 0, None), Ok(0));
     assert_eq!(login.route(Some(SaslHandshake), 1, u64::MAX), Route::Dispatch);

@@ -1,4 +1,4 @@
-//! The coordinator over a log and nodes that do what a test says.
+//! Coordinator tests with a fake log and fake nodes.
 
 mod endings;
 mod leaderships;
@@ -24,16 +24,16 @@ use crate::internal_topics::test_log::TestLog;
 /// The broker that coordinates, and another one.
 const NODE: i32 = 1;
 const OTHER: i32 = 2;
-/// Nothing here takes so long, unless it hangs.
+/// A generous timeout to detect hangs.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Brokers that answer to markers as a test says.
+/// Fake brokers with scripted marker responses.
 #[derive(Debug, Default)]
 struct TestNodes {
     producer_ids: AtomicI64,
-    /// Who was sent what.
+    /// The requests sent, with their destinations.
     sent: Mutex<Vec<(i32, WriteTxnMarkersRequest)>>,
-    /// What the next requests are answered with, the last first; then with success.
+    /// Errors for the next requests, popped from the end. Later requests succeed.
     refusals: Mutex<Vec<ErrorCode>>,
 }
 
@@ -67,7 +67,6 @@ impl Others for Arc<TestNodes> {
     }
 }
 
-/// A coordinator in its world.
 struct World {
     log: Arc<TestLog>,
     nodes: Arc<TestNodes>,
@@ -77,7 +76,8 @@ struct World {
 }
 
 impl World {
-    /// This broker leads the only partition of `__transaction_state` and partition 0 of topic `t`, the other one partition 1.
+    /// This broker leads the only partition of `__transaction_state` and partition 0 of topic `t`,
+    /// the other one partition 1.
     fn start(log: &Arc<TestLog>, properties: &[(&str, &str)]) -> Self {
         let mut image = MetadataImage::default();
         let mut apply = |record| image.apply(&record).unwrap();
@@ -133,7 +133,7 @@ impl World {
         }));
     }
 
-    /// Asks again while the answer is one that says so.
+    /// Initializes a producer, retrying on retriable errors.
     async fn init(&self, id: &'static str) -> Result<Producer, ErrorCode> {
         let ask = Initialize { timeout_ms: Some(60_000), expected: None };
         patiently(async || self.coordinator.init_producer_id(&id.into(), ask).await).await
@@ -163,7 +163,7 @@ impl World {
         tokio::time::timeout(PATIENCE, reached).await.expect(state);
     }
 
-    /// Who was sent markers for which partitions of `t`, and under which epoch of the coordinator.
+    /// Returns each marker's destination, partitions of `t` and coordinator epoch.
     fn sent(&self) -> Vec<(i32, Vec<i32>, i32)> {
         let mut sent = Vec::new();
         for (leader, request) in self.nodes.sent.lock().drain(..) {

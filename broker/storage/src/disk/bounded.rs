@@ -1,4 +1,4 @@
-//! A disk that keeps only so many files open, so that partitions and their segments are not limited by descriptors.
+//! A disk with a bounded set of open files, so descriptors do not limit partitions or segments.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
@@ -13,20 +13,19 @@ use parking_lot::Mutex;
 
 use super::{Disk, DiskError, DiskFailure, DiskFile, FileIdentity, OpenMode};
 
-/// Open files that are looked at, at most, each time that one more is opened. Those that cannot be closed at the moment are
-/// passed over, so that the bound may be exceeded while more files than it have writes that nobody has synced yet.
+/// Maximum eviction candidates scanned per open. Dirty files are skipped, so they can exceed the
+/// bound.
 const LOOKS: usize = 64;
-/// When the bound is exceeded by more than this part of it, files are closed that are in use.
+/// Recently used files are also closed once the bound is exceeded by `1 / SLACK`.
 const SLACK: usize = 8;
-/// Files that are closed when the system has no descriptor left.
+/// Number of files to close when descriptors run out.
 const CLOSED_IN_NEED: usize = 64;
 
-/// A disk whose kept files ([`Disk::open_kept`]) are closed while others are used, and opened again when they are asked for
-/// something. Clones share the bound.
+/// A disk that closes idle long-lived files ([`Disk::open_kept`]) and reopens them on demand.
+/// Clones share the bound.
 ///
-/// Which file is closed: the one that was opened first and has not been used since it was last looked at (a clock). A file
-/// with writes that were not synced stays open: the system reports an error of its own late write once to those that have
-/// the file open, and a sync after reopening might be told nothing.
+/// Eviction uses the clock algorithm. A file with unsynced writes stays open, because the kernel
+/// reports a writeback error once to open descriptors, and a sync after reopening might miss it.
 #[derive(Debug, Clone)]
 pub struct BoundedDisk {
     shared: Arc<Shared>,
@@ -40,18 +39,18 @@ struct Shared {
 
 #[derive(Default)]
 struct Files {
-    /// Those that are open, the next to be looked at first.
+    /// Open files in clock order.
     open: VecDeque<Weak<KeptFile>>,
-    /// All, so that those whose name goes can be found.
+    /// All files by path, for invalidation on removal or rename.
     names: BTreeMap<Arc<Path>, Weak<KeptFile>>,
 }
 
-/// A file that is open at times.
+/// A file that may be closed and reopened transparently.
 struct KeptFile {
     shared: Arc<Shared>,
     me: Weak<KeptFile>,
     path: Arc<Path>,
-    /// Since it was last looked at.
+    /// The clock's reference bit.
     used: AtomicBool,
     slot: Mutex<Slot>,
 }
@@ -59,18 +58,19 @@ struct KeptFile {
 #[derive(Debug)]
 struct Slot {
     file: Option<Arc<dyn DiskFile>>,
-    /// How it is opened next. A file that is there once is never made again: it would be an empty one in another's place.
+    /// The mode for the next open. A file is never recreated, since an empty one would mask its
+    /// loss.
     mode: OpenMode,
-    /// Writes and syncs that are under way.
+    /// In-flight writes and syncs.
     users: u32,
     /// There are writes that no sync has covered.
     dirty: bool,
-    /// Its name is gone, or another file's: it is not opened again.
+    /// Whether its path was removed or reused, so it must not be reopened.
     retired: bool,
 }
 
 impl Slot {
-    /// A write that ends from here on makes it dirty again.
+    /// Clears the dirty flag. Any write that finishes later sets it again.
     fn begin_sync(&mut self) {
         self.dirty = false;
         self.users += 1;
@@ -84,7 +84,7 @@ impl BoundedDisk {
         Self { shared: Arc::new(Shared { disk, capacity: capacity.max(1), files }) }
     }
 
-    /// Kept files that are open now.
+    /// Returns the number of long-lived files currently open.
     pub fn open_count(&self) -> usize {
         let files = self.shared.files.lock();
         let open: Vec<_> = files.open.iter().filter_map(Weak::upgrade).collect();
@@ -99,7 +99,7 @@ impl BoundedDisk {
 }
 
 impl Shared {
-    /// Runs a call that takes a descriptor; when there is none, once more with those of files that can be closed.
+    /// Runs a call that needs a descriptor. If none is left, closes files and retries.
     fn with<T>(&self, mut call: impl FnMut() -> Result<T, DiskError>) -> Result<T, DiskError> {
         match call() {
             Err(error)
@@ -116,7 +116,7 @@ impl Shared {
         self.with(|| self.disk.open(path, mode))
     }
 
-    /// Holds a file of this name from now on, and nobody else's.
+    /// Registers a file for this path, retiring any previous one.
     fn keep(
         self: &Arc<Self>,
         path: &Path,
@@ -138,13 +138,13 @@ impl Shared {
         kept
     }
 
-    /// `file` has been opened: others make room for it.
+    /// Tracks a newly opened file and evicts others as needed.
     fn opened(&self, file: &Weak<KeptFile>) {
         self.files.lock().open.push_back(Weak::clone(file));
         self.trim();
     }
 
-    /// Closes what is open beyond the bound and can be closed.
+    /// Closes files above the bound where possible.
     fn trim(&self) {
         let excess = self.files.lock().open.len().saturating_sub(self.capacity);
         if excess > 0 {
@@ -152,9 +152,10 @@ impl Shared {
         }
     }
 
-    /// Closes up to `count` files; `in_need` those as well that are in use. Returns whether there was any that could be closed.
+    /// Closes up to `count` files, including recently used ones if `in_need`. Returns whether any
+    /// was closed.
     fn close(&self, count: usize, in_need: bool) -> bool {
-        // What is held is let go after the lock: the last to let go of a file takes it.
+        // Drop references after unlocking, because dropping the last one takes the lock.
         let (mut held, mut closed, mut left) = (Vec::new(), Vec::new(), count);
         let files = &mut *self.files.lock();
         for _ in 0..LOOKS.max(count).min(files.open.len().saturating_mul(2)) {
@@ -179,7 +180,7 @@ impl Shared {
         left < count
     }
 
-    /// The names at and below `path` are gone, or other files' from now on.
+    /// Retires the files at and below `path`, which was removed or replaced.
     fn retire(&self, path: &Path) {
         let below = (Bound::Included(path), Bound::Unbounded);
         let gone: Vec<_> = {
@@ -194,13 +195,13 @@ impl Shared {
     }
 }
 
-/// How to open a file of which one is sure that it exists.
+/// Returns the mode for reopening an existing file.
 fn existing(mode: OpenMode) -> OpenMode {
     if mode == OpenMode::Create { OpenMode::Write } else { mode }
 }
 
 impl KeptFile {
-    /// The file, opened if it is not; `note` is told before anybody can close it.
+    /// Opens the file if needed, and calls `note` before it can be closed again.
     fn open(&self, note: impl FnOnce(&mut Slot)) -> Result<Arc<dyn DiskFile>, DiskError> {
         if !self.used.load(Ordering::Relaxed) {
             self.used.store(true, Ordering::Relaxed);
@@ -218,16 +219,16 @@ impl KeptFile {
         slot.file = Some(Arc::clone(&file));
         slot.mode = existing(slot.mode);
         note(slot);
-        // Under the slot's lock, so that it is not looked at before it is used.
+        // Hold the slot lock, so that the file is not evicted before use.
         self.shared.opened(&self.me);
         Ok(file)
     }
 
-    /// `None`: it stays open. Otherwise it is no longer counted; inside is the file if it was closed.
+    /// Returns `None` if the file stays tracked. Otherwise returns the handle, if it was closed.
     fn try_close(&self, in_need: bool) -> Option<Option<Arc<dyn DiskFile>>> {
         let mut slot = self.slot.try_lock()?;
         if slot.retired || slot.file.is_none() {
-            // It cannot be opened again: it is open as long as somebody holds it.
+            // It cannot be reopened, so it stays open until dropped.
             return Some(None);
         }
         let used = self.used.swap(false, Ordering::Relaxed);
@@ -245,7 +246,7 @@ impl KeptFile {
         let written = call(&*file);
         let slot = &mut *self.slot.lock();
         slot.users -= 1;
-        // Now, and not before: a sync that ran meanwhile need not have covered it.
+        // Mark after the write, since a concurrent sync may not have covered it.
         slot.dirty = true;
         written
     }
@@ -257,7 +258,7 @@ impl KeptFile {
             slot.dirty |= synced.is_err();
         }
         if synced.is_ok() {
-            // It may have been what kept it open.
+            // The file may be evictable now.
             self.shared.trim();
         }
         synced
@@ -296,7 +297,7 @@ impl Disk for BoundedDisk {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
-        // Before, so that nobody takes the new file of this name for the old one.
+        // Retire first, so that the new file is never mistaken for the old one.
         self.shared.retire(to);
         self.shared.disk.rename(from, to)?;
         self.shared.retire(from);
@@ -337,7 +338,7 @@ impl DiskFile for KeptFile {
     }
 
     fn read_cached_at(&self, buf: &mut [u8], offset: u64) -> Result<Option<usize>, DiskError> {
-        // Opening may wait for the disk: that is left to whoever may.
+        // Do not open here, since that may block.
         let file = self.slot.lock().file.clone();
         let Some(file) = file else { return Ok(None) };
         self.used.store(true, Ordering::Relaxed);

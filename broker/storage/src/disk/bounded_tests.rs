@@ -1,4 +1,4 @@
-//! [`BoundedDisk`] over a disk that counts descriptors and has only so many.
+//! Tests for [`BoundedDisk`] over a disk with limited descriptors.
 
 use std::io::{self, IoSlice};
 use std::path::PathBuf;
@@ -77,7 +77,7 @@ fn many_files_are_held_with_few_open() {
 }
 
 #[test]
-fn what_is_not_synced_stays_open() {
+fn unsynced_files_stay_open() {
     let on = fixture(2, usize::MAX);
     let dirty: Vec<_> = (0..10).map(|i| on.file(&format!("d{i}"))).collect();
     dirty.iter().for_each(|file| write(&**file, "new"));
@@ -91,7 +91,7 @@ fn what_is_not_synced_stays_open() {
 }
 
 #[test]
-fn a_read_that_must_not_wait_opens_nothing() {
+fn non_blocking_read_opens_nothing() {
     let on = fixture(1, usize::MAX);
     let (first, second) = (on.file("a"), on.file("b"));
     write(&*first, "first");
@@ -106,14 +106,14 @@ fn a_read_that_must_not_wait_opens_nothing() {
 }
 
 #[test]
-fn a_closed_file_is_not_taken_for_another_of_its_name() {
+fn does_not_reopen_replaced_file() {
     let on = fixture(1, usize::MAX);
     let other = on.file("other");
     let closed = |name: &str| {
         let file = on.file(name);
         write(&*file, "old");
         file.sync().unwrap();
-        // Twice: the first use only takes its mark away.
+        // Twice, because the first pass only clears the reference bit.
         on.file("x").len().unwrap();
         other.len().unwrap();
         file
@@ -135,7 +135,7 @@ fn a_closed_file_is_not_taken_for_another_of_its_name() {
 }
 
 #[test]
-fn a_file_is_made_by_the_first_call_and_never_again() {
+fn creates_file_lazily_and_only_once() {
     let on = fixture(4, 1);
     let file = on.disk.create_kept(&on.path("new")).unwrap();
     assert!(!on.path("new").exists() && on.open() == 0);
@@ -151,7 +151,7 @@ fn a_file_is_made_by_the_first_call_and_never_again() {
 }
 
 #[test]
-fn descriptors_are_found_when_there_are_none() {
+fn closes_files_when_descriptors_run_out() {
     let on = fixture(100, 8);
     let files: Vec<_> = (0..50).map(|i| on.file(&format!("f{i}"))).collect();
     on.disk.open(&on.path("f0"), OpenMode::Read).expect("another is closed for it");

@@ -5,17 +5,17 @@ use thiserror::Error;
 
 /// [`DiskError::op`] of a failed sync of a file.
 pub(super) const SYNC: &str = "sync";
-/// [`DiskError::op`] of a failed sync of a folder.
+/// [`DiskError::op`] of a failed directory sync.
 pub(super) const SYNC_DIR: &str = "sync directory";
 
-/// What kind of failure a [`DiskError`] is.
+/// The kind of a [`DiskError`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DiskFailure {
-    /// No space left (ENOSPC, EDQUOT): may pass when space is freed.
+    /// No space left (ENOSPC, EDQUOT). Retriable once space is freed.
     Full,
-    /// The file or folder does not exist.
+    /// The file or directory does not exist.
     NotFound,
-    /// Not allowed to (EACCES, EPERM, EROFS).
+    /// Permission denied (EACCES, EPERM, EROFS).
     Denied,
     /// Too many open files, of the process (EMFILE) or of the system (ENFILE).
     Descriptors,
@@ -27,9 +27,9 @@ pub enum DiskFailure {
 #[derive(Debug, Error)]
 #[error("cannot {op} {}: {source}{}", path.display(), hint(*failure))]
 pub struct DiskError {
-    /// What was tried: `open`, `write`, `sync`, …
+    /// The operation: `open`, `write`, `sync`, …
     pub op: &'static str,
-    /// On which file or folder.
+    /// The file or directory.
     pub path: PathBuf,
     /// The kind of failure.
     pub failure: DiskFailure,
@@ -48,7 +48,7 @@ fn hint(failure: DiskFailure) -> &'static str {
 }
 
 impl DiskError {
-    /// Wraps the system's error and names the failure.
+    /// Wraps and classifies an I/O error.
     pub fn new(op: &'static str, path: &Path, source: io::Error) -> Self {
         let failure = match source.kind() {
             io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => DiskFailure::Full,
@@ -66,22 +66,22 @@ impl DiskError {
         Self { op, path: path.to_owned(), failure, source }
     }
 
-    /// The same failure as one of a folder's sync: for a caller that has changed the folder, and must not go on without knowing
-    /// whether the change is durable.
+    /// Reclassifies the error as a failed directory sync, for callers that cannot continue unless
+    /// their change is known to be durable.
     #[must_use]
     pub fn into_failed_folder_sync(self) -> Self {
         Self { op: SYNC_DIR, ..self }
     }
 
-    /// Whether the same call may work later and nothing that was written is in doubt: no room, or no descriptors.
-    /// A failed sync is never so, whatever its reason.
+    /// Returns whether the error is retriable and leaves written data intact: out of space or
+    /// descriptors. A failed sync never is.
     pub fn is_transient(&self) -> bool {
         !matches!(self.op, SYNC | SYNC_DIR)
             && matches!(self.failure, DiskFailure::Full | DiskFailure::Descriptors)
     }
 
-    /// Whether what was written before is in doubt as well. What cannot be read or be made anew concerns one file or folder; a
-    /// write, a sync or a rename that fails is the device's word on all of it.
+    /// Returns whether earlier writes may be lost. A failed read or create affects one path, but a
+    /// failed write, sync or rename implicates the whole device.
     pub fn leaves_in_doubt(&self) -> bool {
         let concerns_one =
             matches!(self.op, "open" | "read" | "list" | "look up" | "create directory");

@@ -6,30 +6,29 @@ use std::{fmt, fs};
 
 use super::DiskError;
 
-/// What tells a file from every copy of it. Renaming and writing it, moving its volume to another machine and mounting it anew leave
-/// this as it is.
+/// Distinguishes a file from its copies. Stable across renames, writes, remounts and volume moves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FileIdentity {
-    /// The file's number in its file system.
+    /// The inode number.
     pub inode: u64,
-    /// When it was made, in ns since 1970; `None` where the file system does not say.
+    /// Creation time in Unix nanoseconds, if the file system reports it.
     pub born_ns: Option<i128>,
 }
 
 impl FileIdentity {
-    /// Whether both are the same file. A file may get the number of one that was removed, and files that are made within the same few
-    /// milliseconds have the same time.
+    /// Returns whether both identify the same file. Inodes are reused and creation times are
+    /// coarse, so both are compared.
     pub fn is_same(&self, other: &Self) -> bool {
         let same_time = self.born_ns.zip(other.born_ns).is_none_or(|(one, other)| one == other);
         self.inode == other.inode && same_time
     }
 
-    /// By the standard library, which goes on without `statx` where a sandbox refuses it: a broker must start there as well.
+    /// Uses the standard library, which has a fallback for sandboxes that block `statx`.
     pub(super) fn of(path: &Path) -> Result<Self, DiskError> {
         let found = fs::metadata(path).map_err(|e| DiskError::new("look up", path, e))?;
         let born = found.created().ok().and_then(|born| born.duration_since(UNIX_EPOCH).ok());
         let born_ns = born.and_then(|born| i128::try_from(born.as_nanos()).ok());
-        // Some file systems that do not know it say 0.
+        // Some file systems report 0 for an unknown time.
         Ok(Self { inode: found.ino(), born_ns: born_ns.filter(|born_ns| *born_ns != 0) })
     }
 }
@@ -41,7 +40,7 @@ impl fmt::Display for FileIdentity {
     }
 }
 
-/// The text is not one that [`FileIdentity`] writes.
+/// An error parsing a [`FileIdentity`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("not the identity of a file")]
 pub struct NoIdentity;
@@ -62,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_is_itself_after_a_rename_and_a_copy_is_not() {
+    fn identity_survives_rename_but_not_copy() {
         let dir = tempfile::tempdir().unwrap();
         let (one, renamed, copy) =
             (dir.path().join("one"), dir.path().join("renamed"), dir.path().join("copy"));
@@ -77,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn number_and_time_must_agree_as_far_as_they_are_known() {
+    fn inode_and_known_creation_time_must_match() {
         let known = FileIdentity { inode: 7, born_ns: Some(1) };
         let unknown = FileIdentity { inode: 7, born_ns: None };
         assert!(known.is_same(&unknown) && unknown.is_same(&known));

@@ -1,8 +1,8 @@
-//! The only way to files: a seam, so that a seeded disk (`sim_disk::SimDisk`) can take the real one's place.
+//! The abstraction for all file access, so that `sim_disk::SimDisk` can replace the real disk.
 //!
-//! All calls are synchronous; who may not block (a network task) must ask through a thread that may.
-//! A write is durable only after [`DiskFile::sync`]; a created, renamed or removed name only after
-//! [`Disk::sync_dir`] on its folder.
+//! All calls are synchronous, so network tasks must use a blocking thread. A write is durable only
+//! after [`DiskFile::sync`]. A create, rename or removal is durable only after [`Disk::sync_dir`]
+//! on its directory.
 
 mod bounded;
 #[cfg(test)]
@@ -26,7 +26,7 @@ pub use identity::{FileIdentity, NoIdentity};
 pub use os::OsDisk;
 pub use reserved::{OnRelease, Reserve, ReservedDisk, probe_room};
 
-/// Bytes written at once where a file system cannot allocate.
+/// Write size on file systems without preallocation.
 const ALLOCATED_AT_ONCE: usize = 64 * 1024;
 
 /// How to open a file.
@@ -44,33 +44,33 @@ pub enum OpenMode {
 pub trait Disk: Send + Sync + Debug {
     /// Opens or creates a file.
     fn open(&self, path: &Path, mode: OpenMode) -> Result<Arc<dyn DiskFile>, DiskError>;
-    /// Opens or creates a file that is held for long. A disk that must do with few descriptors may close it while it is not
-    /// used, and opens it again by its name: one that was closed when its name went (removed or renamed, or its folder was)
-    /// gives [`DiskFailure::NotFound`] from then on, and so does one that was opened a second time in the meantime.
+    /// Opens or creates a long-lived file, which the disk may close while idle and reopen by path.
+    /// If it or its directory was removed or renamed while closed, or the path was opened again,
+    /// later calls return [`DiskFailure::NotFound`].
     fn open_kept(&self, path: &Path, mode: OpenMode) -> Result<Arc<dyn DiskFile>, DiskError> {
         self.open(path, mode)
     }
-    /// As [`Disk::open_kept`] of a file that does not exist yet. It may be made as late as by the first call that needs it,
-    /// and that is where it fails then.
+    /// Like [`Disk::open_kept`] for a new file. Creation, and any error, may be deferred to first
+    /// use.
     fn create_kept(&self, path: &Path) -> Result<Arc<dyn DiskFile>, DiskError> {
         self.open_kept(path, OpenMode::Create)
     }
     /// Removes a file; a missing file is not an error.
     fn remove(&self, path: &Path) -> Result<(), DiskError>;
-    /// Renames a file or folder, replacing a file that has the new name.
+    /// Renames a file or directory, replacing any file at `to`.
     fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError>;
-    /// Names (not paths) in a folder, sorted.
+    /// Returns a directory's entry names, sorted.
     fn list(&self, dir: &Path) -> Result<Vec<String>, DiskError>;
-    /// Whether a file or folder of that name exists.
+    /// Returns whether `path` exists.
     fn exists(&self, path: &Path) -> Result<bool, DiskError>;
-    /// Makes a folder and its parents.
+    /// Creates a directory and its parents.
     fn create_dir(&self, dir: &Path) -> Result<(), DiskError>;
-    /// Removes a folder with everything in it; a missing folder is not an error.
+    /// Removes a directory recursively. A missing one is not an error.
     fn remove_dir(&self, dir: &Path) -> Result<(), DiskError>;
-    /// Makes the names in a folder durable.
+    /// Makes a directory's entries durable.
     fn sync_dir(&self, dir: &Path) -> Result<(), DiskError>;
 
-    /// What tells an existing file from every copy of it; `None` when this disk cannot say.
+    /// Returns an existing file's identity, or `None` if unsupported.
     fn identity(&self, _path: &Path) -> Result<Option<FileIdentity>, DiskError> {
         Ok(None)
     }
@@ -94,8 +94,8 @@ pub trait Disk: Send + Sync + Debug {
         Ok(Some(Bytes::from(buf)))
     }
 
-    /// Replaces a file so that after a crash either the old or the new content is there: temporary file,
-    /// sync, rename, sync of the folder.
+    /// Replaces a file atomically: writes and syncs a temporary file, renames it and syncs the
+    /// directory.
     fn write_file_atomically(&self, path: &Path, content: &[u8]) -> Result<(), DiskError> {
         let mut temporary = path.as_os_str().to_owned();
         temporary.push(".tmp");
@@ -104,14 +104,14 @@ pub trait Disk: Send + Sync + Debug {
         file.truncate(0)?;
         file.write_at(&mut [IoSlice::new(content)], 0)?;
         file.sync()?;
-        // The sync of the folder needs a descriptor.
+        // The directory sync needs a descriptor.
         drop(file);
         self.rename(temporary, path)?;
         self.sync_dir(path.parent().unwrap_or(Path::new(".")))
     }
 }
 
-/// For file systems that cannot allocate.
+/// Fallback for file systems without preallocation.
 fn allocate_by_writing<F: DiskFile + ?Sized>(file: &F, bytes: u64) -> Result<(), DiskError> {
     let (zeros, mut at) = (vec![0; ALLOCATED_AT_ONCE], 0);
     while at < bytes {
@@ -126,28 +126,29 @@ fn allocate_by_writing<F: DiskFile + ?Sized>(file: &F, bytes: u64) -> Result<(),
 pub trait DiskFile: Send + Sync + Debug {
     /// Reads at `offset`; fewer bytes than asked for at the end of the file, 0 past it.
     fn read_at(&self, buf: &mut [u8], offset: u64) -> Result<usize, DiskError>;
-    /// Reads only what is in memory already: `None` when the disk would have to be waited for.
+    /// Reads from the page cache only. Returns `None` if the read would block.
     fn read_cached_at(&self, buf: &mut [u8], offset: u64) -> Result<Option<usize>, DiskError> {
         self.read_at(buf, offset).map(Some)
     }
-    /// Writes all buffers one after the other from `offset`. After an error any part may have been written.
+    /// Writes all buffers one after the other from `offset`. After an error any part may have been
+    /// written.
     fn write_at(&self, bufs: &mut [IoSlice<'_>], offset: u64) -> Result<(), DiskError>;
-    /// Makes content and length durable (`fdatasync`). An error is final: what was written before it must
-    /// be taken as lost, a second call proves nothing.
+    /// Makes content and length durable (`fdatasync`). After an error, earlier writes must be
+    /// treated as lost, even if a retry succeeds.
     fn sync(&self) -> Result<(), DiskError>;
-    /// Makes what was written here durable through `other`, another open file of the same name, while this one may be in use.
+    /// Syncs this file through `other`, a second handle to it, while this one may be in use.
     fn sync_through(&self, other: &dyn DiskFile) -> Result<(), DiskError> {
         other.sync()
     }
-    /// Cuts or extends to `len` bytes.
+    /// Truncates or extends the file to `len` bytes.
     fn truncate(&self, len: u64) -> Result<(), DiskError>;
-    /// Takes up room for so many bytes from the file's beginning; what they are is not said.
+    /// Allocates space for the first `bytes` of the file. Their contents are unspecified.
     fn allocate(&self, bytes: u64) -> Result<(), DiskError> {
         allocate_by_writing(self, bytes)
     }
     /// Length in bytes.
     fn len(&self) -> Result<u64, DiskError>;
-    /// When it was written last, in ms since 1970; `None` when this disk does not say.
+    /// Returns the modification time in Unix milliseconds, if supported.
     fn modified_ms(&self) -> Result<Option<i64>, DiskError> {
         Ok(None)
     }

@@ -107,7 +107,7 @@ impl DiskFile for OsFile {
         match rustix::io::preadv2(&*self.file, bufs, offset, ReadWriteFlags::NOWAIT) {
             Ok(n) => Ok(Some(n)),
             Err(Errno::AGAIN | Errno::INTR) => Ok(None),
-            // A file system without RWF_NOWAIT: nothing to learn, so do the plain read.
+            // RWF_NOWAIT is unsupported, so fall back to a plain read.
             Err(Errno::OPNOTSUPP | Errno::NOSYS | Errno::INVAL) => {
                 self.read_at(buf, offset).map(Some)
             }

@@ -1,4 +1,4 @@
-//! A part of the disk that is kept free for what must go on when the disk is full.
+//! Disk space reserved for writes that must succeed on a full disk.
 
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
@@ -7,13 +7,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::{Disk, DiskError, DiskFailure, DiskFile, FileIdentity, OpenMode};
 
-/// Called when the reserve is given up: the disk is full, whoever can do without room must do so.
+/// Called when the reserve is released. The disk is full, and non-essential writes must stop.
 pub type OnRelease = Box<dyn Fn(&DiskError) + Send + Sync>;
 
-/// A file that takes up room, and is removed when there is none.
+/// A placeholder file that is removed when the disk fills up.
 ///
-/// The metadata log lies on the same disk as the records. When records have filled it, the quorum must still be able to write
-/// down that this broker is full, and who leads instead.
+/// The metadata log shares a disk with the records. When it is full, the quorum must still be able
+/// to record that and elect new leaders.
 pub struct Reserve {
     disk: Arc<dyn Disk>,
     path: PathBuf,
@@ -23,7 +23,7 @@ pub struct Reserve {
 }
 
 impl Reserve {
-    /// Makes the file, if there is room; without room there is no reserve until [`Reserve::probe`] finds some.
+    /// Creates the file if there is space. Otherwise [`Reserve::probe`] creates it later.
     pub fn open(
         disk: Arc<dyn Disk>,
         path: &Path,
@@ -38,10 +38,10 @@ impl Reserve {
         Arc::new(reserve)
     }
 
-    /// Looks for room for the reserve and as much again.
+    /// Checks for free space of twice the reserve's size.
     ///
     /// # Errors
-    /// There is none, or the disk refuses.
+    /// If the disk is full or fails.
     pub fn probe(&self) -> Result<(), DiskError> {
         self.fill()?;
         probe_room(&*self.disk, &self.path.with_extension("trial"), self.bytes)
@@ -58,7 +58,7 @@ impl Reserve {
         Ok(())
     }
 
-    /// Gives the room to whoever met `error`. Returns whether there was any to give.
+    /// Releases the reserve in response to `error`. Returns whether it was held.
     fn release(&self, error: &DiskError) -> bool {
         (self.on_release)(error);
         let held = self.held.swap(false, Ordering::AcqRel);
@@ -70,7 +70,7 @@ impl Reserve {
 
     fn with<T>(&self, mut call: impl FnMut() -> Result<T, DiskError>) -> Result<T, DiskError> {
         match call() {
-            // After a failed sync nothing is sure any more.
+            // A failed sync cannot be retried safely.
             Err(error)
                 if error.is_transient()
                     && error.failure == DiskFailure::Full
@@ -83,10 +83,10 @@ impl Reserve {
     }
 }
 
-/// Looks whether a disk has room for so many bytes, with a file at `path` that is removed at once.
+/// Checks for `bytes` of free space using a temporary file at `path`.
 ///
 /// # Errors
-/// There is none, or the disk refuses.
+/// If the disk is full or fails.
 pub fn probe_room(disk: &dyn Disk, path: &Path, bytes: u64) -> Result<(), DiskError> {
     let allocated = allocate(disk, path, bytes);
     let freed = free(disk, path);
@@ -97,7 +97,7 @@ fn allocate(disk: &dyn Disk, path: &Path, bytes: u64) -> Result<(), DiskError> {
     disk.open(path, OpenMode::Create)?.allocate(bytes)
 }
 
-/// Gives a file's room back: at once, and not when the last one who has it open is gone.
+/// Frees a file's space immediately, even if it is still open.
 fn free(disk: &dyn Disk, path: &Path) -> Result<(), DiskError> {
     match disk.open(path, OpenMode::Write) {
         Ok(file) => file.truncate(0)?,
@@ -178,7 +178,7 @@ impl DiskFile for ReservedFile {
     }
 
     fn write_at(&self, bufs: &mut [IoSlice<'_>], offset: u64) -> Result<(), DiskError> {
-        // A write that fails in its middle leaves slices that do not say where they began. Metadata is small: a copy is cheap.
+        // A partial write advances the slices, so copy them for the retry. Metadata is small.
         let bytes: Vec<u8> = bufs.iter().flat_map(|buf| buf.iter().copied()).collect();
         self.reserve.with(|| self.file.write_at(&mut [IoSlice::new(&bytes)], offset))
     }

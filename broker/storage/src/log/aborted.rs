@@ -1,5 +1,5 @@
-//! `.txnindex`: the aborted transactions whose markers are in a segment. Consumers that read committed records only are given this list
-//! with the records, and leave out those of the transactions in it: an entry that is missing shows them what was aborted.
+//! `.txnindex`: the aborted transactions whose markers are in a segment. `read_committed` consumers
+//! filter records by this list, so a missing entry exposes aborted data.
 //!
 //! Source: Kafka's `TransactionIndex` and `AbortedTxn`.
 
@@ -19,10 +19,10 @@ use crate::producers::{EndedTransaction, Producers};
 use crate::{Disk, DiskError, OpenMode};
 
 const VERSION: i16 = 0;
-/// An empty file of this name, with the first offset of the first segment that has a list.
+/// Prefix of an empty file whose name holds the base offset of the first indexed segment.
 const LISTS_FROM: &str = "aborted-listed-from-";
 
-/// The first segment with a list, as these names of a log's files say.
+/// Returns the base offset of the first indexed segment, from the log's file names.
 pub(super) fn lists_from(names: &[String]) -> i64 {
     let noted = names.iter().filter_map(|name| name.strip_prefix(LISTS_FROM)?.parse().ok());
     noted.min().unwrap_or(i64::MAX)
@@ -31,7 +31,7 @@ pub(super) fn lists_from(names: &[String]) -> i64 {
 /// A transaction that was aborted in this partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AbortedTransaction {
-    /// Whose it was.
+    /// The producer id.
     pub producer_id: i64,
     /// Offset of its first record.
     pub first_offset: i64,
@@ -66,25 +66,25 @@ impl Entry for AbortedTransaction {
     }
 }
 
-/// Whether a segment's list is known.
+/// The state of a segment's transaction index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum AbortedState {
     /// It is complete.
     Known,
     /// There is no file: there is nothing to list, or the file was lost.
     Missing,
-    /// It has to be put together from the batches.
+    /// It must be rebuilt from the batches.
     Stale,
 }
 
-/// The list of one segment.
+/// One segment's transaction index.
 #[derive(Debug)]
 pub(super) struct AbortedIndex {
     entries: SparseIndex<AbortedTransaction>,
     state: AbortedState,
-    /// There is a file, or will be one, even if nothing is listed: so it is seen when it is lost.
+    /// Whether a file is written even if empty, so that its loss is detectable.
     has_file: bool,
-    /// The least first offset of all.
+    /// The minimum first offset of all entries.
     first_offset: i64,
 }
 
@@ -98,12 +98,12 @@ impl AbortedIndex {
         }
     }
 
-    /// A list that has to be put together, whatever the file has.
+    /// Creates an index that must be rebuilt, ignoring the file.
     pub(super) fn stale(disk: Arc<dyn Disk>, path: PathBuf) -> Self {
         Self { state: AbortedState::Stale, has_file: true, ..Self::empty(disk, path) }
     }
 
-    /// The list as the file has it, if it can be one of a segment that begins at `base_offset`.
+    /// Loads the index and validates it against `base_offset`.
     pub(super) fn load(
         disk: &Arc<dyn Disk>,
         path: PathBuf,
@@ -143,7 +143,7 @@ impl AbortedIndex {
         self.has_file
     }
 
-    /// The log knows of transactions.
+    /// Requires a file, because the log has transactions.
     pub(super) fn want_file(&mut self) {
         self.has_file = true;
     }
@@ -163,7 +163,8 @@ impl AbortedIndex {
         self.entries.remove()
     }
 
-    /// Makes the file durable, if there is to be one. What is not complete is not written: it would pass for all.
+    /// Persists the file, if required. An incomplete index is not written, since it would appear
+    /// complete.
     pub(super) fn seal(&mut self) -> Result<(), DiskError> {
         if self.has_file && self.state == AbortedState::Known {
             self.entries.seal()
@@ -176,7 +177,7 @@ impl AbortedIndex {
         self.entries.close();
     }
 
-    /// Drops the transactions whose markers are at or after `offset`: they run again.
+    /// Drops the transactions whose markers are at or after `offset`, which reopens them.
     pub(super) fn truncate(&mut self, offset: i64) -> Result<(), DiskError> {
         #[cfg(feature = "planted")]
         if crate::planted::forgets(crate::planted::Forgotten::Truncated) {
@@ -189,7 +190,8 @@ impl AbortedIndex {
         Ok(())
     }
 
-    /// Adds those to `found` that have records between the offsets. `false`: the disk would have to be waited for.
+    /// Adds the transactions that overlap the range to `found`. Returns `false` if that would
+    /// block.
     fn find(
         &mut self,
         (from, to): (i64, i64),
@@ -206,7 +208,7 @@ impl AbortedIndex {
 }
 
 impl Log {
-    /// The transaction that a marker aborts, as it is to be listed; `None` where nothing is to be left out by it.
+    /// Returns the index entry for a marker, or `None` if it aborts no records.
     pub(super) fn aborted_by(
         &self,
         header: &BatchHeader,
@@ -239,7 +241,8 @@ pub struct AbortedSearch {
 }
 
 impl Log {
-    /// Prepares a search for the aborted transactions that have records from `from` on and before `to`.
+    /// Prepares a search for the aborted transactions that have records from `from` on and before
+    /// `to`.
     pub fn aborted_between(&self, from: i64, to: i64) -> AbortedSearch {
         let at = self.segments.partition_point(|s| s.base_offset() <= from).saturating_sub(1);
         let segments = self.segments[at..].iter().filter(|s| s.first_aborted() < to);
@@ -248,12 +251,12 @@ impl Log {
 }
 
 impl AbortedSearch {
-    /// Whether there can be none.
+    /// Returns whether the result is known to be empty.
     pub fn is_empty(&self) -> bool {
         self.segments.is_empty()
     }
 
-    /// Only of records before this offset.
+    /// Limits the search to records before `offset`.
     #[must_use]
     pub fn up_to(mut self, offset: i64) -> Self {
         self.to = self.to.min(offset);
@@ -261,10 +264,11 @@ impl AbortedSearch {
         self
     }
 
-    /// Finds them. With `cached` it never waits for the disk, but returns `None` where it would.
+    /// Runs the search. With `cached`, returns `None` instead of blocking on disk.
     ///
     /// # Errors
-    /// [`ReadError::Disk`], of kind `NotFound` when a segment was compacted or removed meanwhile: ask the log once more.
+    /// [`ReadError::Disk`]. `NotFound` means that a segment was compacted or removed, so prepare a
+    /// new search.
     pub fn run(&self, cached: bool) -> Result<Option<Vec<AbortedTransaction>>, ReadError> {
         let mut found = Vec::new();
         for segment in &self.segments {
@@ -278,8 +282,7 @@ impl AbortedSearch {
 }
 
 impl Log {
-    /// Puts together the lists of aborted transactions that are not complete: of segments that a crash may have changed, and those whose
-    /// files are missing or torn.
+    /// Rebuilds transaction indexes that are missing, torn or possibly stale after a crash.
     pub(super) fn complete_aborted(&mut self, now_ms: i64) -> Result<(), OpenError> {
         self.look_for_missing_lists()?;
         let is_stale = |s: &Arc<Segment>| s.aborted(|list| list.state()) == AbortedState::Stale;
@@ -311,7 +314,7 @@ impl Log {
         self.keep_completed_lists()
     }
 
-    /// Looks which of the lists that there must be are missing.
+    /// Detects required indexes that are missing.
     fn look_for_missing_lists(&self) -> Result<(), DiskError> {
         let has_file = |s: &&Arc<Segment>| s.aborted(|list| list.has_file());
         let first = self.segments.iter().find(has_file).map_or(i64::MAX, |s| s.base_offset());
@@ -337,19 +340,19 @@ impl Log {
         Ok(())
     }
 
-    /// The active segment is about to be closed; see [`Log::note_list`].
+    /// Calls [`Log::note_list`] for the active segment before it rolls.
     pub(super) fn note_active_list(&self) -> Result<i64, DiskError> {
         let active = self.active();
         self.note_list(active.base_offset(), active.aborted(|list| list.has_file()))
     }
 
-    /// From the first segment with a marker on each has a list, be it empty. Notes which one that is, before the list of a segment is written:
-    /// so lists that are missing later are noticed. Returns its first offset.
+    /// Records the first indexed segment before any index is written, and returns its base offset.
+    /// Every later segment has an index, even if empty, so losses are detectable.
     pub(super) fn note_list(&self, first: i64, has_list: bool) -> Result<i64, DiskError> {
         if first >= self.lists_from || !has_list {
             return Ok(self.lists_from);
         }
-        // The name says all, and is durable with those of the segments.
+        // Only the name matters. It becomes durable with the segments' names.
         self.disk.open(&self.dir.join(format!("{LISTS_FROM}{first:020}")), OpenMode::Create)?;
         self.shared.names().add();
         Ok(first)

@@ -1,4 +1,4 @@
-//! What a crash must leave of a log's folder so that the log is found again: its name, and the file that says whose it is.
+//! Persists a log's directory entry and topic id file, so that the log is found after a crash.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -9,12 +9,12 @@ use crate::log_dir::METADATA_FILE;
 use crate::names::Names;
 use crate::{Disk, DiskError, DiskFailure, OpenMode};
 
-/// A log's claim to its folder, which exists.
+/// A log's claim to its existing directory.
 #[derive(Debug)]
 pub(crate) struct Claim {
-    /// The folders of the log directory.
+    /// The entries of the log directory.
     folders: Arc<Names>,
-    /// This one's number among them.
+    /// This entry's sequence number.
     number: u64,
     is_durable: AtomicBool,
 }
@@ -29,12 +29,12 @@ impl Claim {
         self.is_durable.load(Ordering::Acquire)
     }
 
-    /// A clean stop has left the folder, and its log.
+    /// Marks the claim as durable after a clean shutdown.
     pub(super) fn was_left_by_a_clean_stop(&self) {
         self.is_durable.store(true, Ordering::Release);
     }
 
-    /// Makes the claim durable, if it is not. `_files` shows that nobody else does.
+    /// Makes the claim durable if needed. `_files` proves exclusive access.
     pub(super) fn sync(
         &self,
         _files: &Files,
@@ -49,7 +49,7 @@ impl Claim {
     }
 }
 
-/// Which topic the folder belongs to.
+/// Syncs the file with the directory's topic id.
 fn sync_metadata(disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
     #[cfg(feature = "planted")]
     if crate::planted::leaves_out(crate::planted::FirstSync::TopicId) {

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// Bytes of recent batches that one partition keeps in memory for its tail readers.
+/// Per-partition size of the in-memory tail of recent batches.
 pub const HOT_TAIL_BYTES: usize = 256 * 1024;
 /// Bytes of recent batches that all partitions of a process keep together.
 pub const HOT_TAIL_TOTAL_BYTES: usize = 32 * 1024 * 1024;
@@ -17,7 +17,7 @@ pub struct LogConfig {
     pub segment_index_bytes: u32,
     /// `index.interval.bytes`: bytes of log between two index entries.
     pub index_interval_bytes: u32,
-    /// `retention.ms`; -1: for ever.
+    /// `retention.ms`, or -1 for unlimited.
     pub retention_ms: i64,
     /// `retention.bytes`; -1: no limit.
     pub retention_bytes: i64,
@@ -63,7 +63,7 @@ impl HotBudget {
         self.used.load(Ordering::Relaxed)
     }
 
-    /// Takes `bytes` if they are left. The limit is soft by what appends at the same moment take.
+    /// Reserves `bytes` if available. Concurrent appends may exceed the limit slightly.
     pub(super) fn take(&self, bytes: usize) -> bool {
         if self.used() + bytes > self.limit {
             return false;

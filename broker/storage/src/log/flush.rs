@@ -8,10 +8,10 @@ use crate::epochs::EpochsFile;
 use crate::producers::Producers;
 use crate::{Disk, DiskError};
 
-/// What must be synced so that everything up to `end` is durable. Run it without the log's lock.
+/// The syncs needed to make the log durable up to `end`. Run it without the log's lock.
 ///
-/// Several plans of one log may run at once, in any order. They wait for each other only where there is more to do than to sync
-/// the active segment.
+/// Plans for one log may run concurrently and in any order. They serialize only if they do more
+/// than sync the active segment.
 #[derive(Debug)]
 pub struct FlushPlan {
     disk: Arc<dyn Disk>,
@@ -19,17 +19,17 @@ pub struct FlushPlan {
     shared: Arc<LogShared>,
     closed: Vec<Arc<Segment>>,
     active: Option<Arc<Segment>>,
-    /// The number of the newest name in the log's folder.
+    /// The sequence number of the latest directory entry.
     names: u64,
     /// New content of the leader epoch checkpoint.
     epochs: Option<EpochsFile>,
     end: OffsetPosition,
-    /// Truncations of the log before the plan.
+    /// The log's truncation count at planning time.
     truncations: u64,
 }
 
 impl FlushPlan {
-    /// The log's end that becomes durable.
+    /// Returns the position up to which the plan flushes.
     pub fn end(&self) -> OffsetPosition {
         self.end
     }
@@ -39,11 +39,11 @@ impl FlushPlan {
         self.active.is_none() && !self.has_files_to_sync()
     }
 
-    /// Syncs, oldest segment first. An error that is not transient is final for the log's directory (see
-    /// [`crate::DiskFile::sync`]): every later flush of any of its logs fails as well, and so does one that was under way.
+    /// Syncs, oldest segment first. A non-transient error fails the log directory, including all
+    /// in-flight and later flushes (see [`crate::DiskFile::sync`]).
     ///
     /// # Errors
-    /// The first failed call, of this flush or of an earlier one.
+    /// If this or an earlier flush failed.
     pub fn run(&self) -> Result<(), DiskError> {
         match &self.active {
             Some(active) if !self.has_files_to_sync() && self.shared.claim().is_durable() => {
@@ -75,7 +75,7 @@ impl FlushPlan {
         failure.check(&self.dir)?;
         if let Err(error) = self.sync(&files) {
             if !error.is_transient() {
-                // Before the next flush of this log may begin.
+                // Record the failure before the next flush can start.
                 failure.record(&error);
             }
             return Err(error);
@@ -83,10 +83,10 @@ impl FlushPlan {
         failure.check(&self.dir)
     }
 
-    /// A mistake on purpose: does not wait for a flush of the same log that is under way.
+    /// Injected bug: does not wait for an in-flight flush of the same log.
     ///
     /// # Errors
-    /// The first failed call.
+    /// If a disk operation fails.
     #[cfg(feature = "planted")]
     pub fn run_at_once(&self) -> Result<(), DiskError> {
         self.sync(&Files::default())
@@ -137,16 +137,15 @@ impl Log {
         }
     }
 
-    /// Notes that `plan` has run. Returns whether the log is durable up to the plan's end: it is not when a truncation
-    /// came in between, after which other records may be at these offsets, nor when the log takes no writes any more, because
-    /// another flush has failed.
+    /// Records that `plan` has run. Returns whether the log is durable up to its end, which it is
+    /// not after an intervening truncation or failed flush.
     pub fn flushed(&mut self, plan: &FlushPlan) -> bool {
-        // A segment that was cut may have been written to and closed again: what the plan has synced of it is not all.
+        // A truncated segment may have been refilled and closed since the plan synced it.
         if self.failed || self.truncations != plan.truncations {
             return false;
         }
         self.unsynced.retain(|s| !plan.closed.iter().any(|done| Arc::ptr_eq(s, done)));
-        // An empty log has nothing that could be missing, and may yet begin at a smaller offset (`reset_to`).
+        // An empty log has nothing to lose and may still restart at a lower offset (`reset_to`).
         let is_empty = self.segments.len() == 1 && self.active().len() == 0;
         if !is_empty {
             self.shared.raise_recovery_point(plan.end.offset);
@@ -154,18 +153,18 @@ impl Log {
         true
     }
 
-    /// Notes that `plan` failed: a later plan does its work if the disk was only full, else the log takes no writes
-    /// any more.
+    /// Records a failed flush. A full disk is retried by a later plan. Other errors make the log
+    /// reject writes.
     pub fn flush_failed(&mut self, _plan: &FlushPlan, error: &DiskError) {
         if !error.is_transient() {
             self.failed = true;
         }
     }
 
-    /// Plans, runs and notes a flush, for those who may block.
+    /// Flushes synchronously.
     ///
     /// # Errors
-    /// As [`FlushPlan::run`], noted as [`Log::flush_failed`] says.
+    /// As [`FlushPlan::run`]. The error is passed to [`Log::flush_failed`].
     pub fn flush(&mut self) -> Result<(), DiskError> {
         let plan = self.plan_flush();
         if let Err(error) = plan.run() {
@@ -176,13 +175,13 @@ impl Log {
         Ok(())
     }
 
-    /// Flushes and writes what a clean start needs: complete indexes, producer snapshot.
+    /// Flushes, and writes the complete indexes and producer snapshot for a clean start.
     ///
     /// # Errors
-    /// The first failed call.
+    /// If a disk operation fails.
     pub fn close(&mut self) -> Result<(), DiskError> {
         if self.end_offset == 0 {
-            // Nothing was ever kept in it: a start makes the same of whatever a crash leaves of its folder.
+            // The log never had records, so any state that a crash leaves is equivalent.
             return Ok(());
         }
         // The next start need not read all batches.
@@ -197,7 +196,7 @@ impl Log {
         let _files = folder.files();
         self.producers.write_snapshot(&*self.disk, &self.dir, self.end_offset)?;
         if !self.producers.is_empty() {
-            // It may have been written over the only one.
+            // The new snapshot may have overwritten the only existing one.
             Producers::sync_snapshots(&*self.disk, &self.dir, self.end_offset)?;
         }
         self.note_active_list()?;

@@ -1,5 +1,4 @@
-//! The newest batches of a partition, kept in memory as they came, so that a reader at the tail costs no system
-//! call and no copy.
+//! The in-memory tail of a partition, which serves recent reads without system calls or copies.
 
 use std::collections::VecDeque;
 
@@ -9,9 +8,9 @@ use protocol::Segment;
 use super::config::{HOT_TAIL_BYTES, HotBudget};
 use super::read::LogSlice;
 
-/// Batches below this size are copied into memory of their own: a slice would keep its whole frame alive.
+/// Smaller batches are copied, since a slice would keep the whole request frame alive.
 const COPY_BELOW_BYTES: usize = 4096;
-/// Batches past which a read of small ones is joined into one piece: `writev` has its price a piece.
+/// Number of small batches above which a read is coalesced, since `writev` has a per-slice cost.
 const JOIN_FROM_BATCHES: usize = 16;
 
 #[derive(Debug)]
@@ -41,11 +40,11 @@ impl HotTail {
         Self { batches: VecDeque::new(), bytes: 0, budget }
     }
 
-    /// Remembers the batch that was just appended; `head` is its patched header, `body` the rest.
+    /// Caches an appended batch. `head` is its patched header and `body` the rest.
     pub(super) fn push(&mut self, base_offset: i64, next_offset: i64, head: &[u8], body: &Bytes) {
         let len = head.len() + body.len();
         if len > HOT_TAIL_BYTES {
-            // What is older must not stay: the batches in memory are without gaps.
+            // Drop older batches, because the cache must be contiguous.
             self.clear();
             return;
         }
@@ -76,7 +75,7 @@ impl HotTail {
         true
     }
 
-    /// Forgets the batches before an offset: the file no longer has them as they came.
+    /// Evicts batches before `offset`, which have been rewritten on disk.
     pub(super) fn forget_before(&mut self, offset: i64) {
         while self.batches.front().is_some_and(|batch| batch.base_offset < offset) {
             self.evict();
@@ -89,9 +88,9 @@ impl HotTail {
         self.batches = VecDeque::new();
     }
 
-    /// Whole batches from the one that holds `offset` up to `end_offset`, at most `max_bytes`, but one in any
-    /// case when `min_one`. `None` when the offset is older than what is in memory, and when there is no room for all: a read from
-    /// the file says so.
+    /// Reads whole batches from `offset` to `end_offset`, up to `max_bytes` or at least one if
+    /// `min_one`. Returns `None` if the offset is not cached or the range does not fit, which a
+    /// file read reports.
     pub(super) fn read(
         &self,
         offset: i64,

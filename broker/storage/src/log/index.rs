@@ -1,7 +1,7 @@
 //! Sparse indexes: sorted entries of fixed size, one about every `index.interval.bytes` of log.
 //!
-//! New entries wait in memory and are written many at a time: an entry a batch would double the system calls
-//! of an append. What is lost in a crash is rebuilt by recovery. Lookups are plain reads: no `mmap`.
+//! Entries are buffered, since writing one per batch would double an append's system calls.
+//! Recovery rebuilds lost entries. Lookups use plain reads, not `mmap`.
 
 use std::io::IoSlice;
 use std::path::PathBuf;
@@ -9,17 +9,16 @@ use std::sync::Arc;
 
 use crate::{Disk, DiskError, DiskFile, OpenMode};
 
-/// Entries that wait in memory before they are written.
+/// Entries buffered before a write.
 const PENDING_ENTRIES: usize = 512;
-/// Most bytes of an entry.
+/// Maximum entry size.
 const MAX_ENTRY_BYTES: usize = 40;
-/// Entries that are read at once where many are looked at.
+/// Entries per read during a scan.
 const READ_ENTRIES: usize = 64;
 
 /// An entry of an index file, big-endian.
 pub(super) trait Entry: Copy + std::fmt::Debug {
     const BYTES: usize;
-    /// What the index is sorted by.
     fn key(&self) -> i64;
     fn put(&self, out: &mut Vec<u8>);
     fn get(bytes: &[u8]) -> Self;
@@ -46,7 +45,8 @@ impl Entry for OffsetEntry {
     }
 }
 
-/// `.timeindex`: the largest timestamp so far and the last offset (relative) of the batch that has it.
+/// `.timeindex`: the largest timestamp so far and the last offset (relative) of the batch that has
+/// it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct TimeEntry {
     pub(super) timestamp: i64,
@@ -74,14 +74,14 @@ fn u32_at(bytes: &[u8], at: usize) -> u32 {
 
 /// One index file and the entries that are not in it yet.
 ///
-/// It is opened for each write, of hundreds of entries, and closed again. An error of the system's own late write reaches the
-/// sync in [`SparseIndex::seal`] though another handle wrote: Linux tells it to whoever opens the file next, as long as
-/// nobody has heard of it (`errseq_t`) and the inode is in memory.
+/// The file is reopened for each bulk write. A writeback error still reaches the sync in
+/// [`SparseIndex::seal`], because Linux reports an unseen error to the next opener (`errseq_t`)
+/// while the inode is cached.
 #[derive(Debug)]
 pub(super) struct SparseIndex<E> {
     disk: Arc<dyn Disk>,
     path: PathBuf,
-    /// For lookups, from the first one on.
+    /// The lazily opened handle for lookups.
     reader: Option<Arc<dyn DiskFile>>,
     written: u64,
     pending: Vec<E>,
@@ -89,12 +89,12 @@ pub(super) struct SparseIndex<E> {
 }
 
 impl<E: Entry> SparseIndex<E> {
-    /// An empty index; a file that is there is cut to nothing at the first write.
+    /// Creates an empty index. An existing file is truncated on the first write.
     pub(super) fn empty(disk: Arc<dyn Disk>, path: PathBuf) -> Self {
         Self { disk, path, reader: None, written: 0, pending: Vec::new(), last: None }
     }
 
-    /// The index as the file has it; `None` when there is no file or it is no whole number of entries.
+    /// Loads the index. Returns `None` if the file is missing or has a partial entry.
     pub(super) fn load(disk: Arc<dyn Disk>, path: PathBuf) -> Result<Option<Self>, DiskError> {
         if !disk.exists(&path)? {
             return Ok(None);
@@ -130,7 +130,7 @@ impl<E: Entry> SparseIndex<E> {
         Ok(())
     }
 
-    /// Opens the file for writing, making it if it is missing, and drops what is in it from elsewhere.
+    /// Opens or creates the file for writing, discarding stale content.
     fn writer(&self) -> Result<Arc<dyn DiskFile>, DiskError> {
         let file = self.disk.open(&self.path, OpenMode::Create)?;
         let len = self.written * E::BYTES as u64;
@@ -140,7 +140,6 @@ impl<E: Entry> SparseIndex<E> {
         Ok(file)
     }
 
-    /// Writes the entries that wait.
     fn write(&mut self, file: &dyn DiskFile) -> Result<(), DiskError> {
         if self.pending.is_empty() {
             return Ok(());
@@ -155,7 +154,7 @@ impl<E: Entry> SparseIndex<E> {
         Ok(())
     }
 
-    /// Writes what waits and makes it durable.
+    /// Writes the buffered entries and syncs the file.
     pub(super) fn seal(&mut self) -> Result<(), DiskError> {
         let file = self.writer()?;
         self.write(&*file)?;
@@ -163,23 +162,22 @@ impl<E: Entry> SparseIndex<E> {
         file.sync()
     }
 
-    /// Removes the file.
     pub(super) fn remove(&self) -> Result<(), DiskError> {
         self.disk.remove(&self.path)
     }
 
-    /// Lets go of the file until the next lookup.
+    /// Closes the file until the next lookup.
     pub(super) fn close(&mut self) {
         self.reader = None;
     }
 
-    /// The last entry whose key is not above `key`. `Ok(None)`: reading would have to wait for the disk.
+    /// Returns the last entry with a key at or below `key`, or `Ok(None)` if that would block.
     pub(super) fn floor(&mut self, key: i64, cached: bool) -> Result<Option<Option<E>>, DiskError> {
         self.last_of(|entry| entry.key() <= key, cached)
     }
 
-    /// The last of the entries at the beginning that `within` takes, which takes none after the first that it refuses. `Ok(None)`:
-    /// reading would have to wait for the disk.
+    /// Returns the last entry that matches `within`, which must hold for a prefix. Returns
+    /// `Ok(None)` if that would block.
     pub(super) fn last_of(
         &mut self,
         within: impl Fn(&E) -> bool,
@@ -196,7 +194,8 @@ impl<E: Entry> SparseIndex<E> {
         Ok(self.search(&*file, &within, cached)?.map(|(found, _)| found))
     }
 
-    /// The first entry that `before` refuses, which takes none after that. `Ok(None)`: reading would have to wait for the disk.
+    /// Returns the first entry that fails `before`, which must hold for a prefix. Returns
+    /// `Ok(None)` if that would block.
     pub(super) fn first_after(
         &mut self,
         before: impl Fn(&E) -> bool,
@@ -213,8 +212,8 @@ impl<E: Entry> SparseIndex<E> {
         Ok(Some(self.pending.iter().find(|entry| !before(entry)).copied()))
     }
 
-    /// Calls `visit` with the entries whose key is not below `key`, in order, until it returns `false`. Returns `false` itself where
-    /// reading would have to wait for the disk.
+    /// Visits entries from `key` in order until `visit` returns `false`. Returns `false` if that
+    /// would block.
     pub(super) fn visit_from(
         &mut self,
         key: i64,
@@ -244,7 +243,7 @@ impl<E: Entry> SparseIndex<E> {
         Ok(true)
     }
 
-    /// Some entries of the file from an index on.
+    /// Reads a chunk of entries from the file.
     fn read_entries(
         &self,
         file: &dyn DiskFile,
@@ -285,8 +284,8 @@ impl<E: Entry> SparseIndex<E> {
         })
     }
 
-    /// The last of the file's entries at the beginning that `within` takes, and how many it takes. `None`: reading would have to wait for
-    /// the disk.
+    /// Returns the last entry and length of the file's prefix that matches `within`, or `None` if
+    /// that would block.
     fn search(
         &self,
         file: &dyn DiskFile,
@@ -315,7 +314,7 @@ impl<E: Entry> SparseIndex<E> {
         Ok(Some((found, low)))
     }
 
-    /// Drops the entries from the first one on that `keep` refuses. Needs no room on the disk.
+    /// Truncates at the first entry that fails `keep`. Needs no free disk space.
     pub(super) fn truncate(&mut self, keep: impl Fn(&E) -> bool) -> Result<(), DiskError> {
         let kept = self.pending.iter().take_while(|entry| keep(entry)).count();
         self.pending.truncate(kept);

@@ -1,7 +1,7 @@
 //! One partition's log: segments, the newest of which is appended to.
 //!
-//! Not thread safe by itself: its owner holds it under a short mutex. What takes long runs outside of it on
-//! values that the log hands out: [`ColdRead`], [`FlushPlan`].
+//! The log is not thread safe, and its owner holds a mutex briefly. Slow work runs outside the lock
+//! through [`ColdRead`] and [`FlushPlan`].
 
 mod aborted;
 mod claim;
@@ -50,7 +50,7 @@ pub(crate) use segment::{LOG_SUFFIX, file_name};
 pub(crate) use shared::LogShared;
 pub use timestamps::{TimeSearch, TimestampedOffset};
 
-/// An offset and where in which segment it begins.
+/// An offset and its physical position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct OffsetPosition {
     /// The offset.
@@ -66,7 +66,7 @@ impl OffsetPosition {
     pub const UNKNOWN: u64 = u64::MAX;
 }
 
-/// Where a batch went.
+/// The result of an append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Appended {
     /// Offset of its first record.
@@ -88,39 +88,39 @@ pub struct Log {
     /// Oldest first; never empty: the last one is the active one.
     segments: Vec<Arc<Segment>>,
     end_offset: i64,
-    /// Log start offset and recovery point are there.
+    /// Holds the log start offset and the recovery point.
     shared: Arc<LogShared>,
     /// Closed segments whose content is not durable yet.
     unsynced: Vec<Arc<Segment>>,
-    /// The leader epochs are kept in a file. A log that never had a second segment needs none: as long as there is no file a start
-    /// reads all epochs from the batches.
+    /// Whether leader epochs are checkpointed. A single-segment log rebuilds them from its batches
+    /// instead.
     has_epochs_file: bool,
-    /// Wall clock when the active segment was made, ms since 1970.
+    /// Creation time of the active segment in Unix milliseconds.
     active_since_ms: i64,
     /// See [`Log::written_before_ms`].
     written_before_ms: Option<i64>,
     hot: HotTail,
     producers: Producers,
-    /// From this segment on there are lists of aborted transactions; `i64::MAX`: there are none.
+    /// Base offset of the first segment with a transaction index, or `i64::MAX`.
     lists_from: i64,
     epochs: LeaderEpochs,
-    /// How often the log was truncated: a flush that began before says nothing of what was appended after.
+    /// The truncation count, used to invalidate flushes planned earlier.
     truncations: u64,
     failed: bool,
 }
 
 impl Log {
-    /// First offset that may be read.
+    /// Returns the first readable offset.
     pub fn start_offset(&self) -> i64 {
         self.shared.start_offset()
     }
 
-    /// Offset that the next record gets.
+    /// Returns the offset of the next record.
     pub fn end_offset(&self) -> i64 {
         self.end_offset
     }
 
-    /// `offset` as a bound for readers: the segment that holds it, without looking for its place there.
+    /// Returns a read bound for `offset` without looking up its byte position.
     pub fn bound(&self, offset: i64) -> OffsetPosition {
         if offset >= self.end_offset {
             return self.end();
@@ -130,23 +130,23 @@ impl Log {
         OffsetPosition { offset, segment_base, position: OffsetPosition::UNKNOWN }
     }
 
-    /// Notes that this node leads under `epoch` from the log's end on (KIP-101).
+    /// Starts leader epoch `epoch` at the log end (KIP-101).
     pub fn begin_epoch(&mut self, epoch: i32) {
         self.shared.clear_cut();
         self.epochs.begin(epoch, self.end_offset);
     }
 
-    /// Forgets the epochs that have no record: those under which this node led without being written to.
+    /// Removes the leader epochs that have no records.
     pub fn drop_empty_epochs(&mut self) {
         self.epochs.truncate_from_end(self.end_offset);
     }
 
-    /// Whether the log takes no writes any more.
+    /// Returns whether the log rejects writes.
     pub fn is_failed(&self) -> bool {
         self.failed
     }
 
-    /// The log's end and where it is.
+    /// Returns the log end offset and position.
     pub fn end(&self) -> OffsetPosition {
         let active = self.active();
         OffsetPosition {
@@ -156,23 +156,23 @@ impl Log {
         }
     }
 
-    /// Everything before this offset is durable.
+    /// Returns the offset before which everything is durable.
     pub fn recovery_point(&self) -> i64 {
         self.shared.recovery_point()
     }
 
-    /// When the process before this one wrote to the log last, ms since 1970. `None`: the log is new, or is not compacted, or its disk does
-    /// not say.
+    /// Returns the previous process's last write in Unix milliseconds. `None` if the log is new or
+    /// not compacted, or the time is unavailable.
     pub fn written_before_ms(&self) -> Option<i64> {
         self.written_before_ms
     }
 
-    /// Notes how far records are committed, for [`crate::LogDir::checkpoint_high_watermarks`].
+    /// Records the high watermark for [`crate::LogDir::checkpoint_high_watermarks`].
     pub fn note_high_watermark(&self, offset: i64) {
         self.shared.note_high_watermark(offset);
     }
 
-    /// Bytes of all segments.
+    /// Returns the total size of all segments in bytes.
     pub fn size(&self) -> u64 {
         self.segments.iter().map(|s| s.len()).sum()
     }
@@ -182,7 +182,7 @@ impl Log {
         self.segments.len()
     }
 
-    /// The partition's folder.
+    /// Returns the partition directory.
     pub fn dir(&self) -> &Path {
         &self.dir
     }
@@ -192,17 +192,17 @@ impl Log {
         &self.config
     }
 
-    /// Changes the settings; they hold from the next append or retention on.
+    /// Updates the settings, effective from the next append or retention run.
     pub fn set_config(&mut self, config: LogConfig) {
         self.config = config;
     }
 
-    /// State of the producers that have an id: ask it before an append.
+    /// Returns the producer state, which must be checked before an append.
     pub fn producers(&self) -> &Producers {
         &self.producers
     }
 
-    /// The same, to begin a verification.
+    /// Returns the producer state mutably, to start a verification.
     pub fn producers_mut(&mut self) -> &mut Producers {
         &mut self.producers
     }
@@ -212,8 +212,9 @@ impl Log {
         &self.epochs
     }
 
-    /// Appends a batch as leader: it gets the next offsets and the leader epoch. `append_time_ms` turns it to
-    /// LogAppendTime. The caller has validated it ([`Batch::verify_crc`], producer state, size).
+    /// Appends a batch as leader: it gets the next offsets and the leader epoch. `append_time_ms`
+    /// turns it to LogAppendTime. The caller has validated it ([`Batch::verify_crc`], producer
+    /// state, size).
     ///
     /// One system call (`pwritev`); the records are not copied.
     ///
@@ -244,11 +245,12 @@ impl Log {
         self.append_patched(&header, &head, &records, TransactionMarker::of(batch), now_ms)
     }
 
-    /// Appends a batch as follower: offsets and leader epoch are the leader's, and so was the decision about its size. Its
-    /// bytes are a part of a large response, so they are not kept in memory.
+    /// Appends a batch as follower, keeping its offsets and epoch and skipping the size check. It
+    /// is not cached, since it is part of a large response.
     ///
     /// # Errors
-    /// [`AppendError::OutOfOrder`] when the batch begins before the log's end; others as [`Log::append`].
+    /// [`AppendError::OutOfOrder`] when the batch begins before the log's end; others as
+    /// [`Log::append`].
     pub fn append_as_follower(
         &mut self,
         batch: &Batch,
@@ -291,7 +293,7 @@ impl Log {
         let appended = active.append(header, pieces, self.config.index_interval_bytes, aborts);
         let position = appended.map_err(|error| self.disk_failed(error))?;
         if position == 0 {
-            // The segment's file may have been made with this batch.
+            // This append may have created the segment file.
             self.shared.names().add();
         }
         self.end_offset = header.next_offset();
@@ -306,11 +308,11 @@ impl Log {
         })
     }
 
-    /// Takes note of a disk error; all but a full disk end the log's writing life, and with it the directory's: a log that takes no
-    /// writes any more while others do would keep its leadership and its followers for nothing.
+    /// Records a disk error. Anything but a full disk fails the log and its directory, since a log
+    /// that failed alone would keep its leadership.
     fn disk_failed(&mut self, error: DiskError) -> DiskError {
         if !error.is_transient() {
-            // One that has ended before was removed, and its files may be missing.
+            // An already failed log may have been removed, so its files may be missing.
             if !self.failed {
                 self.shared.failure().record(&error);
             }
@@ -319,13 +321,13 @@ impl Log {
         error
     }
 
-    /// No write will be taken any more: the replica was removed, or its log closed.
+    /// Rejects all further writes, after the replica is removed or the log is closed.
     pub fn fail(&mut self) {
         self.failed = true;
         self.shared.clear_cut();
     }
 
-    /// The right to change files in the log's folder, as long as the log takes writes and has the folder.
+    /// Returns a guard for modifying files, if the log is writable and owns its directory.
     fn writable_folder<'a>(&self, shared: &'a LogShared) -> Option<InFolder<'a>> {
         #[cfg(feature = "planted")]
         if crate::planted::ignores_leaving() {
@@ -352,10 +354,10 @@ impl Log {
             || header.last_offset() - active.base_offset() > i64::from(i32::MAX)
     }
 
-    /// Closes the active segment and begins a new one at the log's end. A log that takes no writes any more stays as it is.
+    /// Closes the active segment and starts a new one. Does nothing on a failed log.
     ///
     /// # Errors
-    /// When files cannot be made; the log goes on with the old segment then.
+    /// If files cannot be created. The old segment stays active.
     pub fn roll(&mut self, now_ms: i64) -> Result<(), DiskError> {
         let shared = Arc::clone(&self.shared);
         let Some(folder) = self.writable_folder(&shared) else { return Ok(()) };
@@ -395,8 +397,8 @@ impl Log {
         &self.segments[self.segments.len() - 1]
     }
 
-    /// Reads from `offset` up to `upper` (the high watermark, or the log's end for a follower), at most
-    /// `max_bytes`, but one batch in any case when `min_one` (KIP-74).
+    /// Reads from `offset` up to `upper` (the high watermark, or the log's end for a follower), at
+    /// most `max_bytes`, but one batch in any case when `min_one` (KIP-74).
     ///
     /// # Errors
     /// [`ReadError::OutOfRange`].
@@ -430,7 +432,7 @@ impl Log {
         }))
     }
 
-    /// Gives back the memory of the hot tail and the index files that lookups have opened; for a partition that nobody writes to.
+    /// Releases an idle partition's in-memory tail and open index files.
     pub fn cool(&mut self) {
         self.hot.clear();
         for segment in &self.segments {

@@ -1,4 +1,4 @@
-//! A log that takes the place of another with the same records, in another directory.
+//! State transfer for logs that move between directories.
 use std::path::Path;
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use crate::failure::LogDirFailure;
 use crate::producers::Producers;
 use crate::{Disk, DiskError, OpenMode};
 
-/// What the log directory's checkpoints say of a log before it is opened.
+/// A log's checkpointed state.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct OpenState {
     /// Everything before it was durable.
@@ -26,30 +26,31 @@ pub struct OpenState {
     pub start_offset: i64,
     /// The last shutdown was clean: nothing needs to be scanned.
     pub clean: bool,
-    /// The folder has just been made, with no log in it: its own name, and whose it is, become durable with the first flush.
-    /// (After an unclean stop, too: nobody knows whether there was one.)
+    /// Whether the directory was just created. Its entry and topic id are synced by the first
+    /// flush, as they are after an unclean shutdown.
     pub is_new: bool,
 }
 
-/// What opening a log found and did.
+/// A summary of log recovery.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RecoveryReport {
     /// Bytes whose batches were checked.
     pub scanned_bytes: u64,
-    /// Bytes cut off the unflushed tail.
+    /// Bytes truncated from the unflushed tail.
     pub truncated_bytes: u64,
-    /// Why they were cut off.
+    /// The reason for the truncation.
     pub reason: Option<String>,
-    /// Indexes built anew.
+    /// Number of indexes rebuilt.
     pub indexes_rebuilt: u32,
 }
 
 impl Log {
-    /// Opens a partition's folder, which must exist. After an unclean stop everything from the recovery point on
-    /// is checked by CRC, cut at the first batch that is not whole, and made durable.
+    /// Opens an existing partition directory. After an unclean shutdown, data from the recovery
+    /// point on is CRC-checked, truncated at the first bad batch and synced.
     ///
     /// # Errors
-    /// [`OpenError::Corrupt`] when bytes before the recovery point are bad: nothing is changed then.
+    /// [`OpenError::Corrupt`] when bytes before the recovery point are bad: nothing is changed
+    /// then.
     pub fn open(
         disk: Arc<dyn Disk>,
         dir: &Path,
@@ -62,7 +63,7 @@ impl Log {
         Self::open_shared(disk, dir, config, state, (budget, shared), now_ms)
     }
 
-    /// As [`Log::open`]; what the log shares with its directory is given.
+    /// Like [`Log::open`], with state shared with the log directory.
     pub(crate) fn open_shared(
         disk: Arc<dyn Disk>,
         dir: &Path,
@@ -72,22 +73,22 @@ impl Log {
         now_ms: i64,
     ) -> Result<(Self, RecoveryReport), OpenError> {
         let mut report = RecoveryReport::default();
-        // A folder that has just been made is empty: a topic may have thousands of them.
+        // Skip listing a new directory, since a topic may have thousands.
         let (bases, lists_from) =
             if state.is_new { (Vec::new(), i64::MAX) } else { tidy(&*disk, dir)? };
         // Before anything is repaired.
         let written_before_ms = written_before(&*disk, dir, &bases)?;
-        // The system may take for written what it could not write.
+        // After a writeback error, the kernel may have marked unwritten pages clean.
         let in_doubt = !state.clean && shared.failure().is_marked()?;
         let opener = Opener { disk: &disk, dir, config: &config, state, in_doubt };
         let (mut segments, mut end_offset) = opener.segments(&bases, &mut report)?;
         if segments.is_empty() || state.start_offset > end_offset {
-            // New, or everything before the log's start (DeleteRecords up to the end).
+            // The log is new, or DeleteRecords moved its start to the end.
             for segment in segments.drain(..) {
                 segment.remove(&*disk)?;
             }
             if !state.is_new {
-                // They do not know the records before the start that are missing.
+                // The snapshots do not cover the missing records before the log start.
                 Producers::remove_all_snapshots(&*disk, dir)?;
             }
             end_offset = state.start_offset;
@@ -105,9 +106,9 @@ impl Log {
         } else {
             state.recovery_point.min(end_offset)
         });
-        // One of a file that is there, as far as this process knows.
+        // Count a directory entry for the existing file.
         shared.names().add();
-        // A clean stop leaves out what never had a record.
+        // A clean shutdown skips logs that never had a record.
         if state.clean && !state.is_new && end_offset != 0 {
             shared.claim().was_left_by_a_clean_stop();
         }
@@ -143,14 +144,15 @@ impl Log {
         Ok((log, report))
     }
 
-    /// Producer state and leader epochs: from a snapshot, from `epochs`, and from the batches that these do not know. Without
-    /// `epochs` all batches are looked at.
+    /// Rebuilds producer state and leader epochs from a snapshot, `epochs` and later batches.
+    /// Without `epochs`, scans all batches.
     pub(super) fn rebuild_state(
         &mut self,
         epochs: Option<LeaderEpochs>,
         now_ms: i64,
     ) -> Result<(), OpenError> {
-        // Batches before the log's start count as long as they are there: their producers go on (DeleteRecords).
+        // Include batches before the log start (DeleteRecords), since their producers may still be
+        // active.
         let first = self.segments.first().map_or(0, |segment| segment.base_offset());
         let held = (first, self.end_offset);
         let (producers, snapshot) = Producers::load(&*self.disk, &self.dir, held, now_ms)?;
@@ -160,7 +162,8 @@ impl Log {
         match epochs {
             Some(epochs) => {
                 self.epochs = epochs;
-                // From there on the batches say it: a flush may have written over a truncation before the crash.
+                // Rebuild from the batches, since a flush may have overwritten a truncation of the
+                // epochs before the crash.
                 self.epochs.truncate_from_end(from.min(self.end_offset));
             }
             None => {
@@ -197,8 +200,8 @@ impl Log {
         Ok(())
     }
 
-    /// Takes over what `other` knows that its records do not say: where it starts, its producers, how far it is compacted, and under which
-    /// leader epochs this node has led. Both logs end at the same offset.
+    /// Copies the log start, producer state, compaction progress and leader epochs from `other`,
+    /// which must have the same end offset.
     pub fn take_state_of(&mut self, other: &Log) {
         self.producers = other.producers.clone();
         self.epochs.take_over(&other.epochs);
@@ -207,7 +210,7 @@ impl Log {
         self.shared.set_compacted(other.shared.compacted());
     }
 
-    /// Writes down how far the log is compacted, for the next time that it is opened.
+    /// Persists the compaction progress.
     pub(crate) fn note_compacted(&self) -> Result<(), DiskError> {
         match self.shared.compacted() {
             nothing if nothing == Default::default() => Ok(()),
@@ -216,7 +219,7 @@ impl Log {
     }
 }
 
-/// When the newest of these segments was written to last.
+/// Returns the modification time of the latest segment.
 fn written_before(disk: &dyn Disk, dir: &Path, bases: &[i64]) -> Result<Option<i64>, DiskError> {
     let Some(last) = bases.last() else { return Ok(None) };
     disk.open(&dir.join(file_name(*last, LOG_SUFFIX)), OpenMode::Read)?.modified_ms()

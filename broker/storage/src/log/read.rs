@@ -10,27 +10,26 @@ use super::segment::Segment;
 use super::walk::{Walk, WalkError};
 use crate::DiskError;
 
-/// Shorter reads are copied into memory and leave in the same system call as the response's other bytes;
-/// longer ones leave by `sendfile`.
+/// Minimum size for `sendfile`. Shorter reads are copied and written with the rest of the response.
 pub const SENDFILE_FROM_BYTES: usize = 32 * 1024;
 /// Header walk after an index lookup: a few batches.
 const LOOKUP_CHUNK_BYTES: usize = 16 * 1024;
-/// Distance of the probes that ask whether a range is in memory.
+/// Spacing of the probes that test whether a range is in the page cache.
 const PROBE_EVERY_BYTES: u64 = 128 * 1024;
-/// Bytes read at once to bring a range into memory.
+/// Bytes per read when warming the page cache.
 const WARM_CHUNK_BYTES: usize = 256 * 1024;
 
-/// Consecutive batches as pieces to be sent. The last one may be cut off in its middle, as Kafka's own, but not where much would be
-/// sent for nothing.
+/// Consecutive batches ready to send. As in Kafka the last may be partial, unless that would waste
+/// many bytes.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct LogSlice {
-    /// In order.
+    /// The pieces, in order.
     pub segments: Vec<Piece>,
-    /// Bytes of all.
+    /// Total size in bytes.
     pub len: usize,
 }
 
-/// What a log answers to a read at once.
+/// The immediate result of a log read.
 #[derive(Debug)]
 pub enum Read {
     /// Nothing between the offset and the bound.
@@ -41,7 +40,8 @@ pub enum Read {
     Cold(ColdRead),
 }
 
-/// A read that goes to a segment file. Holds the segment, so that neither retention nor deletion disturbs it.
+/// A read that goes to a segment file. Holds the segment, so that neither retention nor deletion
+/// disturbs it.
 #[derive(Debug)]
 pub struct ColdRead {
     pub(super) segment: Arc<Segment>,
@@ -53,18 +53,17 @@ pub struct ColdRead {
     pub(super) index_interval_bytes: u32,
 }
 
-/// What a read from files gave.
+/// The result of a file read.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct FoundBatches {
     /// The batches.
     pub slice: LogSlice,
-    /// More follows that was left out: for want of room, or because a read ends with its segment.
+    /// Whether more data follows, beyond the size limit or the segment end.
     pub has_more: bool,
-    /// Where they end: the segment's first offset, and the byte in it.
+    /// The end position: segment base offset and byte.
     end: (i64, u64),
 }
 
-/// What one segment gave.
 enum Found {
     Batches(FoundBatches),
     /// Nothing at or after the offset (its end was compacted away).
@@ -73,8 +72,8 @@ enum Found {
 }
 
 impl ColdRead {
-    /// Finds the bytes. With `cached` it never waits for the disk, but returns `None` where it would; then run
-    /// it again without, on a thread that may block: that also brings the bytes into memory.
+    /// Runs the read. With `cached`, returns `None` instead of blocking. Retry without it on a
+    /// blocking thread, which also warms the page cache.
     ///
     /// # Errors
     /// [`ReadError::Disk`], [`ReadError::Corrupt`].
@@ -82,7 +81,7 @@ impl ColdRead {
         Ok(self.run_and_look(cached)?.map(|found| found.slice))
     }
 
-    /// As [`ColdRead::run`], and says more of what it found.
+    /// Like [`ColdRead::run`], with more detail in the result.
     ///
     /// # Errors
     /// As [`ColdRead::run`].
@@ -100,7 +99,7 @@ impl ColdRead {
         })
     }
 
-    /// An offset that no record of what was found reaches, as near as the index knows one. `None`: the disk would have to be waited for.
+    /// Returns an indexed upper bound on the offsets in `found`, or `None` if that would block.
     ///
     /// # Errors
     /// As [`ColdRead::run`].
@@ -128,7 +127,7 @@ impl ColdRead {
         let mut len = available.min(self.max_bytes);
         if first.size() > len {
             if !self.min_one {
-                // What does not fit is asked for again: the next segment would be a gap.
+                // Stop here, since continuing with the next segment would leave a gap.
                 let has_more = true;
                 return Ok(Found::Batches(FoundBatches { has_more, ..FoundBatches::default() }));
             }
@@ -137,8 +136,8 @@ impl ColdRead {
             let Some(end) = segment.boundary_before(start + len as u64, cached)? else {
                 return Ok(Found::MustBlock);
             };
-            // What is more than an interval behind the index's last entry is a part of one large batch, which would be sent for
-            // nothing. Less than that may be several small ones.
+            // More than one index interval past the last entry is a partial large batch, which is
+            // useless to send. Less may be several small batches.
             let whole = end.saturating_sub(start) as usize;
             if whole >= first.size() && len - whole > self.index_interval_bytes as usize {
                 len = whole;
@@ -183,8 +182,7 @@ fn bound_position(
     Ok(found.map(|found| found.map_or(segment.len(), |(position, _)| position)))
 }
 
-/// Position and header of the batch that holds `offset`, or of the first one after it. Outer `None`: the disk
-/// would have to be waited for.
+/// Finds the batch at or after `offset`. The outer `None` means that it would block.
 pub(super) fn find(
     segment: &Segment,
     offset: i64,
@@ -198,7 +196,7 @@ pub(super) fn find(
             return Ok(None);
         }
     }
-    // An index entry that points past the bound helps nobody.
+    // Ignore an index entry past the bound.
     let start = if start <= bound { start } else { 0 };
     let file = &**segment.file();
     let mut walk = Walk::new(file, start, bound).in_chunks_of(LOOKUP_CHUNK_BYTES);

@@ -1,4 +1,5 @@
-//! One segment: a `.log` file with its `.index` and `.timeindex`, and a `.txnindex` where there are transactions. Named by its first offset in 20 digits.
+//! One segment: a `.log` file with its `.index` and `.timeindex`, and a `.txnindex` where there are
+//! transactions. Named by its first offset in 20 digits.
 
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
@@ -15,14 +16,13 @@ use crate::{Disk, DiskError, DiskFailure, DiskFile, OpenMode};
 
 /// No record yet: Kafka's value for "no timestamp".
 const NO_TIMESTAMP: i64 = -1;
-/// Bytes that [`Segment::write_again`] has in memory.
+/// Buffer size of [`Segment::write_again`].
 const REWRITE_CHUNK_BYTES: usize = 1024 * 1024;
 
 pub(crate) const LOG_SUFFIX: &str = ".log";
 pub(super) const INDEX_SUFFIX: &str = ".index";
 pub(super) const TIME_INDEX_SUFFIX: &str = ".timeindex";
 pub(super) const ABORTED_INDEX_SUFFIX: &str = ".txnindex";
-/// Of all index files.
 pub(super) const INDEX_SUFFIXES: [&str; 3] =
     [INDEX_SUFFIX, TIME_INDEX_SUFFIX, ABORTED_INDEX_SUFFIX];
 
@@ -38,9 +38,9 @@ pub(super) struct Indexes {
     pub(super) aborted: AbortedIndex,
     /// Log bytes since the last entry.
     since_last: u64,
-    /// The segment's files are gone: none may be made again.
+    /// Whether the files were deleted and must not be recreated.
     removed: bool,
-    /// Another segment has its names: files that are opened by them are not its own.
+    /// Whether another segment now owns these file names.
     replaced: bool,
 }
 
@@ -50,7 +50,8 @@ pub(super) struct Segment {
     base_offset: i64,
     path: PathBuf,
     file: Arc<dyn DiskFile>,
-    /// Bytes that hold whole batches; published after the write, so that a reader never goes past it.
+    /// Bytes that hold whole batches; published after the write, so that a reader never goes past
+    /// it.
     len: AtomicU64,
     max_timestamp: AtomicI64,
     /// Last offset of the batch with the largest timestamp.
@@ -63,7 +64,7 @@ pub(super) struct Segment {
 }
 
 impl Segment {
-    /// Makes an empty segment; what old files of these names hold is dropped.
+    /// Creates an empty segment, discarding any old files with its names.
     pub(super) fn create(
         disk: &Arc<dyn Disk>,
         dir: &Path,
@@ -74,11 +75,11 @@ impl Segment {
         if !file.is_empty()? {
             file.truncate(0)?;
         }
-        // Its index files are made when there are entries for them, or when it is sealed.
+        // Index files are created on their first write or on seal.
         Ok(Self::new(disk, path, file, base_offset, 0, None))
     }
 
-    /// The first segment of a log that has no file yet: it is made with the first record.
+    /// Creates a new log's first segment, whose file is created on the first append.
     pub(super) fn first(
         disk: &Arc<dyn Disk>,
         dir: &Path,
@@ -89,8 +90,8 @@ impl Segment {
         Ok(Self::new(disk, path, file, base_offset, 0, None))
     }
 
-    /// Opens the files of a segment. `indexed`: take the index files as they are, when they are there;
-    /// otherwise the indexes are empty and must be built by [`Segment::scan`].
+    /// Opens a segment. With `indexed`, existing index files are trusted. Otherwise
+    /// [`Segment::scan`] must rebuild them.
     pub(super) fn open(
         disk: &Arc<dyn Disk>,
         dir: &Path,
@@ -173,7 +174,7 @@ impl Segment {
         self.len.load(Ordering::Acquire)
     }
 
-    /// Largest timestamp of the records, ms since 1970; -1 when there is none.
+    /// Returns the max timestamp in Unix milliseconds, or -1.
     pub(super) fn max_timestamp(&self) -> i64 {
         self.max_timestamp.load(Ordering::Relaxed)
     }
@@ -186,8 +187,9 @@ impl Segment {
         self.indexes.lock().offsets.bytes()
     }
 
-    /// Appends one batch in one system call. After an error the file is cut back to what it was; if that fails
-    /// too the error says so by not being [`crate::DiskFailure::Full`]. `aborts`: what the marker in it ends.
+    /// Appends a batch in one system call. `aborts` is the transaction that it aborts, if any. A
+    /// failed write is rolled back. If that also fails, the error is not
+    /// [`crate::DiskFailure::Full`].
     pub(super) fn append(
         &self,
         header: &BatchHeader,
@@ -209,7 +211,7 @@ impl Segment {
         Ok(position)
     }
 
-    /// Appends batches that were put together elsewhere, in one system call, to a segment that nobody reads yet.
+    /// Appends prebuilt batches in one system call to a segment that has no readers yet.
     pub(super) fn append_all(
         &self,
         bytes: &[u8],
@@ -238,7 +240,8 @@ impl Segment {
         }
         let indexes = &mut *self.indexes.lock();
         if indexes.since_last > u64::from(interval) {
-            // Positions fit: a segment is closed before 2^31 bytes, and one batch cannot exceed that.
+            // Positions fit: a segment is closed before 2^31 bytes, and one batch cannot exceed
+            // that.
             indexes.offsets.push(OffsetEntry { relative_offset, position: position as u32 })?;
             self.note_time(indexes)?;
             indexes.since_last = 0;
@@ -257,7 +260,7 @@ impl Segment {
         Ok(())
     }
 
-    /// Makes the batches durable. One that was removed meanwhile has none.
+    /// Syncs the batches. Does nothing if the segment was removed.
     pub(super) fn sync(&self) -> Result<(), DiskError> {
         match self.file.sync() {
             Err(error) if error.failure == DiskFailure::NotFound && self.is_removed() => Ok(()),
@@ -265,12 +268,12 @@ impl Segment {
         }
     }
 
-    /// No transaction that was aborted in this segment has records before this offset.
+    /// Returns a lower bound on the records of transactions aborted in this segment.
     pub(super) fn first_aborted(&self) -> i64 {
         self.first_aborted.load(Ordering::Relaxed)
     }
 
-    /// Lists an aborted transaction whose marker is in this segment.
+    /// Indexes an aborted transaction whose marker is in this segment.
     pub(super) fn add_aborted(&self, transaction: AbortedTransaction) -> Result<(), DiskError> {
         let indexes = &mut *self.indexes.lock();
         indexes.aborted.push(transaction)?;
@@ -283,7 +286,7 @@ impl Segment {
         self.indexes.lock().aborted = aborted;
     }
 
-    /// The list of aborted transactions that was found need not be complete.
+    /// Marks the transaction index as possibly incomplete.
     pub(super) fn doubt_aborted(&self, disk: &Arc<dyn Disk>) {
         if self.aborted(|list| list.has_file()) {
             self.set_aborted(AbortedIndex::stale(
@@ -293,23 +296,23 @@ impl Segment {
         }
     }
 
-    /// Looks at the list of aborted transactions, or changes what is known of it.
+    /// Runs a closure on the transaction index.
     pub(super) fn aborted<R>(&self, look: impl FnOnce(&mut AbortedIndex) -> R) -> R {
         look(&mut self.indexes.lock().aborted)
     }
 
-    /// Whether its files are gone, by retention or a truncation. Waits for who removes them just now.
+    /// Returns whether the files were deleted, waiting for any deletion in progress.
     pub(super) fn is_removed(&self) -> bool {
         self.indexes.lock().removed
     }
 
-    /// Keeps the file open until it is synced, as if it had been written to. What a process before this one wrote may be on its
-    /// way to the disk, and an error of that is reported to those only who have the file open.
+    /// Keeps the file open until it is synced. The previous process's writes may still be in
+    /// writeback, whose errors reach only open descriptors.
     pub(super) fn hold_until_synced(&self) -> Result<(), DiskError> {
         self.file.write_at(&mut [], self.len())
     }
 
-    /// Writes what is in the file from `start` on once more, so that the next sync really brings it to the disk.
+    /// Rewrites the file from `start`, so that the next sync really writes it to disk.
     pub(super) fn write_again(&self, start: u64) -> Result<(), DiskError> {
         let (mut at, end) = (start, self.len());
         let mut chunk = vec![0; REWRITE_CHUNK_BYTES];
@@ -332,7 +335,7 @@ impl Segment {
         }
         let indexes = &mut *self.indexes.lock();
         if indexes.removed {
-            // By retention or a truncation while a flush was under way.
+            // Removed by retention or truncation during a flush.
             return Ok(());
         }
         self.note_time(indexes)?;
@@ -341,8 +344,7 @@ impl Segment {
         indexes.aborted.seal()
     }
 
-    /// Takes the batches from `start` on into account, calling `visit` for each; the indexes get entries for
-    /// them. Stops at the first bad one and says where and why.
+    /// Indexes and visits the batches from `start`. Stops at the first bad one and reports it.
     pub(super) fn scan(
         &self,
         start: u64,
@@ -387,8 +389,8 @@ impl Segment {
         }
     }
 
-    /// Where the last batch that the index knows begins: 0 without entries, `None` when that is past the end of
-    /// the segment, so that the index cannot be its own.
+    /// Returns the last indexed position, or 0 without entries. Returns `None` if it is past the
+    /// segment end, so the index is invalid.
     pub(super) fn last_indexed_position(&self) -> Option<u64> {
         let last = self.indexes.lock().offsets.last().map_or(0, |e| u64::from(e.position));
         (last < self.len() || last == 0).then_some(last)
@@ -402,7 +404,7 @@ impl Segment {
         Ok(())
     }
 
-    /// Cuts the segment at `position`, where a batch begins, and makes that durable.
+    /// Durably truncates the segment at the batch boundary `position`.
     pub(super) fn truncate(&self, position: u64) -> Result<(), DiskError> {
         let indexes = &mut *self.indexes.lock();
         // A batch that begins before `position` also ends there or before.
@@ -413,8 +415,8 @@ impl Segment {
         self.file.sync()
     }
 
-    /// After [`Segment::truncate`]: forgets timestamps and ends of transactions past `next_offset`; the caller rescans what the time
-    /// index does not say.
+    /// Drops time and transaction index entries past `next_offset` after [`Segment::truncate`]. The
+    /// caller rescans unindexed timestamps.
     pub(super) fn truncate_from(&self, next_offset: i64) -> Result<(), DiskError> {
         let indexes = &mut *self.indexes.lock();
         indexes.aborted.truncate(next_offset)?;
@@ -430,9 +432,9 @@ impl Segment {
         Ok(())
     }
 
-    /// Lets go of the index files; a lookup opens them again.
+    /// Closes the index files until the next lookup.
     pub(super) fn cool(&self) {
-        // Whoever looks something up just now shows that they are needed.
+        // A concurrent lookup means that they are still in use.
         if let Some(mut indexes) = self.indexes.try_lock() {
             indexes.offsets.close();
             indexes.times.close();
@@ -440,8 +442,7 @@ impl Segment {
         }
     }
 
-    /// Where to start looking for the batch that holds `offset`; `None` when that must wait for the disk and
-    /// `cached` forbids it.
+    /// Returns the scan start for `offset`, or `None` if `cached` and it would block.
     pub(super) fn position_before(
         &self,
         offset: i64,
@@ -451,8 +452,8 @@ impl Segment {
         Ok(found.map(|entry| entry.map_or(0, |e| u64::from(e.position))))
     }
 
-    /// The last place, not after `position`, of which the index knows that a batch begins there: 0 if it knows of none. `None`
-    /// when that must wait for the disk and `cached` forbids it.
+    /// Returns the last indexed batch boundary at or before `position`, or 0. Returns `None` if
+    /// `cached` and it would block.
     pub(super) fn boundary_before(
         &self,
         position: u64,
@@ -463,8 +464,8 @@ impl Segment {
         Ok(found.map(|entry| entry.map_or(0, |e| u64::from(e.position))))
     }
 
-    /// An offset after all batches that begin before `position`, if the index knows one: that after the first batch in it that does not.
-    /// Outer `None` when that must wait for the disk and `cached` forbids it.
+    /// Returns the offset after the first indexed batch at or past `position`, if any. The outer
+    /// `None` means that `cached` is set and it would block.
     pub(super) fn offset_after(
         &self,
         position: u64,
@@ -476,13 +477,14 @@ impl Segment {
         Ok(found.map(|entry| entry.map(offset)))
     }
 
-    /// Where to start looking for the first record that is not older than `timestamp`: an offset.
+    /// Returns the offset at which to start a search for `timestamp`.
     pub(super) fn offset_before_time(&self, timestamp: i64) -> Result<i64, DiskError> {
         let found = self.own_indexes()?.times.floor(timestamp - 1, false)?.flatten();
         Ok(found.map_or(self.base_offset, |e| self.base_offset + i64::from(e.relative_offset)))
     }
 
-    /// The indexes for a lookup. Whoever holds a segment that was compacted meanwhile has to ask the log once more.
+    /// Locks the indexes. Fails if compaction replaced the segment, so the caller must query the
+    /// log again.
     pub(super) fn own_indexes(&self) -> Result<MutexGuard<'_, Indexes>, DiskError> {
         let indexes = self.indexes.lock();
         if indexes.replaced {
@@ -491,8 +493,8 @@ impl Segment {
         Ok(indexes)
     }
 
-    /// The segment is compacted, and its names are about to be another one's. Removes the index files: the new log file must not be
-    /// found beside the old ones after a crash.
+    /// Deletes the index files before a compaction swap, so a crash cannot pair them with the new
+    /// log file.
     pub(super) fn leave_indexes(&self, disk: &dyn Disk) -> Result<(), DiskError> {
         let indexes = &mut *self.indexes.lock();
         (indexes.removed, indexes.replaced) = (true, true);
@@ -505,8 +507,8 @@ impl Segment {
         })
     }
 
-    /// Removes the files. Readers that still hold the segment read on while its file is open: it has no name any more,
-    /// but is there until they let go. If it is closed just then they get [`crate::DiskFailure::NotFound`].
+    /// Deletes the files. Existing readers continue while the file is open, and otherwise get
+    /// [`crate::DiskFailure::NotFound`].
     pub(super) fn remove(&self, disk: &dyn Disk) -> Result<(), DiskError> {
         let indexes = &mut *self.indexes.lock();
         indexes.removed = true;
@@ -515,13 +517,12 @@ impl Segment {
     }
 }
 
-/// What a scan found.
 #[derive(Debug)]
 pub(super) struct Scan {
     /// Offset after the last good batch.
     pub(super) next_offset: i64,
     /// Bytes up to the end of the last good batch.
     pub(super) valid: u64,
-    /// Why the bytes after that are no batch; `None` at the end of the file.
+    /// Why the following bytes are invalid, or `None` at the end of the file.
     pub(super) bad: Option<String>,
 }

@@ -1,4 +1,4 @@
-//! The segments of a log that is opened: which there are, and what a crash has left of them.
+//! Segment discovery and recovery when a log is opened.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -14,8 +14,8 @@ use super::read::{find, read_error};
 use super::segment::{INDEX_SUFFIXES, LOG_SUFFIX, Scan, Segment, file_name};
 use crate::{Disk, DiskError};
 
-/// Removes what an interrupted operation left and returns the segments' base offsets, ascending, and from which one on there are lists of
-/// aborted transactions.
+/// Cleans up interrupted operations. Returns the sorted base offsets and that of the first segment
+/// with a transaction index.
 pub(super) fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(Vec<i64>, i64), DiskError> {
     let mut names = disk.list(dir)?;
     if swap::finish(disk, dir, &names)? {
@@ -35,13 +35,13 @@ pub(super) fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(Vec<i64>, i64), DiskE
     Ok((bases, lists_from(&names)))
 }
 
-/// Opens the segments of a log, and repairs what a crash has left.
+/// Opens and recovers a log's segments.
 pub(super) struct Opener<'a> {
     pub(super) disk: &'a Arc<dyn Disk>,
     pub(super) dir: &'a Path,
     pub(super) config: &'a LogConfig,
     pub(super) state: OpenState,
-    /// What was not flushed has to be written again.
+    /// Whether unflushed data must be rewritten.
     pub(super) in_doubt: bool,
 }
 
@@ -58,7 +58,7 @@ impl Opened {
     }
 }
 
-/// Records that had been made durable are not there, or are not what was written.
+/// Builds the error for durable records that are missing or corrupt.
 fn missing(segment: &Segment, scan: Scan) -> OpenError {
     let reason =
         scan.bad.unwrap_or_else(|| "records that had been made durable are missing".into());
@@ -66,7 +66,8 @@ fn missing(segment: &Segment, scan: Scan) -> OpenError {
 }
 
 impl Opener<'_> {
-    /// Opens the segments up to the first that is cut; returns them and the log's end. All but the last are durable then.
+    /// Opens segments up to the first torn one and returns them with the log end. All but the last
+    /// are synced.
     pub(super) fn segments(
         &self,
         bases: &[i64],
@@ -81,7 +82,8 @@ impl Opener<'_> {
         Ok((opened.segments, opened.end_offset))
     }
 
-    /// Opens the first `count` segments, in which nothing may be missing: each ends where the next one begins.
+    /// Opens the first `count` segments, in which nothing may be missing: each ends where the next
+    /// one begins.
     fn open_flushed(
         &self,
         bases: &[i64],
@@ -93,14 +95,14 @@ impl Opener<'_> {
             let (segment, scan) = self.segment(*base, false, report)?;
             let is_whole = match bases.get(i + 1) {
                 Some(next) => scan.next_offset == *next,
-                // A clean stop has flushed all: an end that is not there was removed, or an older copy has taken its place.
+                // After a clean shutdown, a missing end means deletion or a restored older copy.
                 None => scan.next_offset >= self.state.recovery_point,
             };
             if scan.bad.is_some() || !is_whole {
                 return Err(missing(&segment, scan));
             }
             if !self.state.clean && bases.get(i + 1) == Some(&self.state.recovery_point) {
-                // The last flush may have come before the segment was closed: its list may be that of an earlier life.
+                // The last flush may predate the roll, so the transaction index may be stale.
                 segment.doubt_aborted(self.disk);
             }
             opened.add(segment, scan.next_offset);
@@ -108,7 +110,7 @@ impl Opener<'_> {
         Ok(())
     }
 
-    /// Opens the segments that a crash may have torn, up to the first that is. What comes after it hangs in the air, and is removed.
+    /// Recovers unflushed segments up to the first torn one, and deletes the rest.
     fn recover(
         &self,
         bases: &[i64],
@@ -138,7 +140,7 @@ impl Opener<'_> {
         Ok(())
     }
 
-    /// The segment before `bases` has lost its end in the crash.
+    /// Handles a crash that lost the end of the segment before `bases`.
     fn end_before(
         &self,
         bases: &[i64],
@@ -155,7 +157,8 @@ impl Opener<'_> {
         self.drop_from(bases, end_offset, report)
     }
 
-    /// Syncs a segment before the next one is opened, so that few are held open. The active one is left to the log's first flush.
+    /// Syncs a segment before the next one is opened, so that few are held open. The active one is
+    /// left to the log's first flush.
     fn bring_to_disk(&self, segment: &Segment, is_active: bool) -> Result<(), OpenError> {
         if self.in_doubt {
             let from = self.state.recovery_point;
@@ -184,7 +187,7 @@ impl Opener<'_> {
             segment.remove(&**self.disk)?;
         }
         if !bases.is_empty() {
-            // One that a crash brings back might begin where the log ends by then.
+            // A segment resurrected by a crash could line up with a later log end.
             self.disk.sync_dir(self.dir)?;
         }
         if let (None, Some(base)) = (&report.reason, bases.first()) {
@@ -222,7 +225,7 @@ impl Opener<'_> {
         let verify_from = if unflushed { self.state.recovery_point } else { i64::MAX };
         #[cfg(feature = "planted")]
         let verify_from = if crate::planted::trusts_tails() { i64::MAX } else { verify_from };
-        // What it lists may have been lost in the crash.
+        // The indexed markers may have been lost in the crash.
         segment.aborted(|list| list.remove())?;
         let mut has_markers = false;
         let look = &mut |header: &BatchHeader| has_markers |= header.is_control();

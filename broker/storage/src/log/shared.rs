@@ -1,4 +1,4 @@
-//! What a log shares with its flushes, which run without its owner's lock, and with the checkpoints of its directory.
+//! Log state shared with flushes, which run outside the owner's lock, and with checkpoints.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -19,39 +19,38 @@ const UNKNOWN: i64 = i64::MIN;
 /// No truncation is prepared.
 const NO_CUT: i64 = i64::MAX;
 
-/// One open log's. The directory writes its checkpoints from here: what they say of a partition is true of the log that is
-/// open now, and never of one that had its name before.
+/// The shared state of one open log. Checkpoints are written from it, so they never describe an
+/// earlier log of the same name.
 #[derive(Debug)]
 pub(crate) struct LogShared {
     recovery_point: AtomicI64,
     start_offset: AtomicI64,
     high_watermark: AtomicI64,
-    /// Where the log will end after the truncation that is prepared.
+    /// The log end after the prepared truncation.
     cut: AtomicI64,
     compacted: Mutex<Progress>,
-    /// Which state of the leader epochs their file has.
+    /// The version of the leader epochs on disk.
     epochs_written: AtomicU64,
-    /// Held by everybody who changes something in the folder, and alone by who takes the folder away.
+    /// Held shared to modify the directory's files, and exclusively to remove it.
     folder: RwLock<()>,
-    /// The folder is gone, or is about to be: another log may soon have one of that name.
+    /// Whether the directory is being removed, after which another log may reuse its name.
     left: AtomicBool,
     files: RwLock<Files>,
-    /// Of the files in the folder.
+    /// The directory's entries.
     names: Names,
     claim: Claim,
     syncs: Syncs,
     failure: Arc<LogDirFailure>,
 }
 
-/// The right to make, write, sync and remove files in the log's folder by their names. The folder stays this log's as long as anybody
-/// has it.
+/// A guard for accessing the log's files by path. The log owns its directory while one is held.
 #[derive(Debug)]
 pub(super) struct InFolder<'a> {
     shared: &'a LogShared,
     _stays: RwLockReadGuard<'a, ()>,
 }
 
-/// The right to be the only one who flushes or cuts the log's files. Those who only sync the active segment share it.
+/// A token for exclusive flushing or truncation. Syncs of only the active segment share it.
 #[derive(Debug, Default)]
 pub(super) struct Files(());
 
@@ -61,7 +60,7 @@ impl InFolder<'_> {
         self.shared.files.write()
     }
 
-    /// Waits only for who has the files alone.
+    /// Takes shared access, waiting only for an exclusive holder.
     pub(super) fn files_to_sync(&self) -> RwLockReadGuard<'_, Files> {
         self.shared.files.read()
     }
@@ -86,7 +85,7 @@ impl LogShared {
         })
     }
 
-    /// Everything before it is durable, and is left by the truncation that is prepared.
+    /// Returns the recovery point, capped by any prepared truncation.
     pub(crate) fn recovery_point(&self) -> i64 {
         self.limited(&self.recovery_point)
     }
@@ -104,7 +103,7 @@ impl LogShared {
         self.start_offset.load(Ordering::Acquire)
     }
 
-    /// What a checkpoint says of the log's start: no more than the end that the truncation that is prepared leaves.
+    /// Returns the log start offset, capped by any prepared truncation.
     pub(crate) fn start_to_checkpoint(&self) -> i64 {
         self.limited(&self.start_offset)
     }
@@ -117,33 +116,32 @@ impl LogShared {
         self.start_offset.fetch_max(offset, Ordering::AcqRel);
     }
 
-    /// The limit is read first: when it is gone, the offset that the truncation has left is there.
+    /// Reads the cap first: once it is cleared, the truncated offset is visible.
     fn limited(&self, offset: &AtomicI64) -> i64 {
         let cut = self.cut.load(Ordering::Acquire);
         offset.load(Ordering::Acquire).min(cut)
     }
 
-    /// The log is about to be truncated to `end`: until that is done or given up, no checkpoint says more than what will be left.
+    /// Caps checkpoints at `end` until the truncation completes or is abandoned.
     pub(super) fn prepare_cut(&self, end: i64) {
         self.cut.fetch_min(end, Ordering::AcqRel);
     }
 
-    /// The log ends at `end` now.
+    /// Records a completed truncation to `end`.
     pub(super) fn cut_made(&self, end: i64) {
         self.recovery_point.fetch_min(end, Ordering::AcqRel);
-        // As in Kafka: a start past the end would call records durable that are not there.
+        // As in Kafka. A start past the end would mark missing records as durable.
         self.start_offset.fetch_min(end, Ordering::AcqRel);
         self.clear_cut();
     }
 
-    /// No truncation that was prepared before will be made: it is done, or nobody wants it any more.
+    /// Clears the cap after a truncation completes or is abandoned.
     pub(super) fn clear_cut(&self) {
         if self.cut.load(Ordering::Relaxed) != NO_CUT {
             self.cut.store(NO_CUT, Ordering::Release);
         }
     }
 
-    /// How far compaction has come.
     pub(super) fn compacted(&self) -> Progress {
         *self.compacted.lock()
     }
@@ -161,12 +159,12 @@ impl LogShared {
         self.high_watermark.store(offset, Ordering::Release);
     }
 
-    /// Read without the right to the files: a plan need not wait for the flush before it.
+    /// Reads without the files lock, so planning does not wait for the previous flush.
     pub(super) fn epochs_written(&self) -> u64 {
         self.epochs_written.load(Ordering::Acquire)
     }
 
-    /// Writes the file of the leader epochs, unless it has a newer state. `_files` shows that nobody else does.
+    /// Writes the leader epochs unless the file is newer. `_files` proves exclusive access.
     pub(super) fn write_epochs(
         &self,
         _files: &Files,
@@ -175,14 +173,14 @@ impl LogShared {
         dir: &Path,
     ) -> Result<(), DiskError> {
         if epochs.version > self.epochs_written() {
-            // That syncs the folder as well.
+            // This also syncs the directory.
             self.names.synced_by(|| epochs.write(disk, dir))?;
             self.epochs_written.store(epochs.version, Ordering::Release);
         }
         Ok(())
     }
 
-    /// The right to change files by their names; `None` once the log has left its folder.
+    /// Returns a guard for modifying files, or `None` if the log has released its directory.
     pub(super) fn in_folder(&self) -> Option<InFolder<'_>> {
         let _stays = self.folder.read();
         #[cfg(feature = "planted")]
@@ -192,7 +190,7 @@ impl LogShared {
         (!self.has_left()).then_some(InFolder { shared: self, _stays })
     }
 
-    /// Whether the log has left its folder.
+    /// Returns whether the log has released its directory.
     pub(super) fn has_left(&self) -> bool {
         self.left.load(Ordering::Acquire)
     }
@@ -213,10 +211,9 @@ impl LogShared {
         &self.failure
     }
 
-    /// The log's folder is about to be removed or renamed: from here on the log changes nothing there. Waits for the flush, or whatever
-    /// else is under way.
+    /// Releases the directory before it is removed or renamed, waiting for in-flight operations.
     pub(crate) fn leave(&self) {
-        // First, so that a run of compaction need not come to its end.
+        // Set this first, so that a running compaction stops early.
         self.left.store(true, Ordering::Release);
         drop(self.folder.write());
     }

@@ -1,8 +1,8 @@
-//! Several syncs of one file at once, none of which misses an error.
+//! Concurrent syncs of one file that never miss an error.
 //!
-//! Linux reports an error of its own late write once for each open file, at the next sync; a file that is opened after
-//! somebody has heard of it is told nothing. So of two syncs that run at once each has an open file of its own, and who has
-//! opened one waits for the syncs that were running then: what they have heard is recorded when they end.
+//! Linux reports a writeback error once per open file, and not to files opened after it was seen.
+//! Each concurrent sync therefore uses a separate handle. After opening one, it waits for the syncs
+//! then running, which record any error before they finish.
 
 use parking_lot::{Condvar, Mutex};
 
@@ -10,7 +10,7 @@ use super::segment::Segment;
 use super::shared::LogShared;
 use crate::{Disk, DiskError, DiskFailure, OpenMode};
 
-/// The syncs of a log's active segment that are running: at most one for each thread that flushes.
+/// The in-flight syncs of the active segment, at most one per flusher thread.
 #[derive(Debug, Default)]
 pub(super) struct Syncs {
     state: Mutex<State>,
@@ -21,7 +21,7 @@ pub(super) struct Syncs {
 struct State {
     next: u64,
     running: Vec<u64>,
-    /// One of them uses the segment's own open file.
+    /// Whether a sync is using the segment's primary handle.
     own_in_use: bool,
 }
 
@@ -45,13 +45,13 @@ impl State {
 }
 
 impl Syncs {
-    /// A turn with the segment's own open file, if nobody uses it.
+    /// Claims the segment's primary handle if it is free.
     fn try_own(&self) -> Option<Turn<'_>> {
         let state = &mut *self.state.lock();
         (!state.own_in_use).then(|| state.begin(self, true))
     }
 
-    /// The same; waits for it.
+    /// Waits for and claims the segment's primary handle.
     fn own(&self) -> Turn<'_> {
         let mut state = self.state.lock();
         while state.own_in_use {
@@ -96,20 +96,21 @@ impl LogShared {
                 let _turn = syncs.own();
                 return self.recorded(active.sync());
             }
-            // By retention: it was closed since.
+            // The segment was rolled and deleted by retention.
             Err(error) if error.failure == DiskFailure::NotFound && active.is_removed() => {
                 return Ok(());
             }
             Err(error) => return self.recorded(Err(error)),
         };
-        // Only now: whoever has heard of an error before the file was opened is among those before, or has recorded it.
+        // Register after opening, so any sync that saw an earlier error has recorded it or is
+        // waited for.
         let turn = syncs.other();
         self.recorded(active.file().sync_through(&*file))?;
         turn.wait_for_those_before();
         Ok(())
     }
 
-    /// Before the turn ends, so that those who wait for it know.
+    /// Records a failure before the turn ends, so that waiters see it.
     fn recorded(&self, result: Result<(), DiskError>) -> Result<(), DiskError> {
         if let Err(error) = &result
             && !error.is_transient()

@@ -14,7 +14,7 @@ use super::walk::{Walk, WalkError};
 pub struct TimestampedOffset {
     /// Its offset.
     pub offset: i64,
-    /// Its timestamp, ms since 1970.
+    /// Its timestamp in Unix milliseconds.
     pub timestamp: i64,
     /// Its batch's leader epoch.
     pub leader_epoch: i32,
@@ -35,7 +35,7 @@ impl Log {
 }
 
 impl TimeSearch {
-    /// The first record with a timestamp of `timestamp` or later; `None` when all are older.
+    /// Returns the first record at or after `timestamp`, if any.
     ///
     /// # Errors
     /// [`ReadError::Disk`], [`ReadError::Corrupt`].
@@ -50,7 +50,7 @@ impl TimeSearch {
         Ok(None)
     }
 
-    /// The first record with the largest timestamp; `None` for an empty log (KIP-734).
+    /// Returns the first record with the max timestamp, or `None` for an empty log (KIP-734).
     ///
     /// # Errors
     /// [`ReadError::Disk`], [`ReadError::Corrupt`].
@@ -69,7 +69,7 @@ impl TimeSearch {
         }
     }
 
-    /// The largest timestamp of the batches with records: one that compaction has emptied has that of the records which it had.
+    /// Returns the max timestamp of non-empty batches, since emptied ones keep their old timestamp.
     fn newest_left(&self) -> Result<i64, ReadError> {
         let mut segments: Vec<_> = self.segments.iter().collect();
         segments.sort_unstable_by_key(|segment| Reverse(segment.max_timestamp()));

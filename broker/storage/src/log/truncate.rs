@@ -12,12 +12,13 @@ use crate::DiskError;
 use crate::producers::Producers;
 
 impl Log {
-    /// Limits recovery point and log start to what will be left of the log by [`Log::truncate_to`] or [`Log::reset_to`]. No flush raises
-    /// them until that is done; the caller writes the checkpoints ([`crate::LogDir::checkpoint`]) and truncates then: a crash in between
-    /// must not find records missing that a checkpoint calls durable, nor a crash later a log that ends before its start.
+    /// Caps the recovery point and log start for a coming [`Log::truncate_to`] or
+    /// [`Log::reset_to`], so that flushes cannot raise them. The caller then writes the checkpoints
+    /// ([`crate::LogDir::checkpoint`]) and truncates. A crash thus never leaves a checkpoint beyond
+    /// the log end.
     ///
-    /// The truncation is given up, and the limit gone, when something is appended, when the start is moved, when this node leads, and when
-    /// the log takes no writes any more.
+    /// An append, a log start change, becoming leader or a log failure abandons the truncation and
+    /// clears the cap.
     pub fn prepare_truncation(&mut self, offset: i64) {
         if !self.failed {
             self.truncations += 1;
@@ -25,7 +26,7 @@ impl Log {
         }
     }
 
-    /// Where the log ends after a cut at `offset`: where the batch begins that holds it.
+    /// Returns the log end after truncating at `offset`: the start of its batch.
     fn left_by(&self, offset: i64) -> i64 {
         if offset >= self.end_offset {
             return offset;
@@ -34,19 +35,19 @@ impl Log {
         let segment = self.segments.iter().find(|s| s.base_offset() == bound.segment_base);
         match segment.map(|segment| cut_at(segment, offset)) {
             Some(Ok((_, end))) => offset.min(end),
-            // It cannot be read: it does not begin before its segment.
+            // If it is unreadable, the segment base is a lower bound.
             _ => offset.min(bound.segment_base),
         }
         .max(0)
     }
 
-    /// Cuts the log so that it ends at `offset` (a follower that has diverged), or where the batch that holds `offset`
-    /// begins. Durable when it returns; the caller must have lowered the checkpoints first (see [`Log::prepare_truncation`]).
-    /// Waits for a flush that is under way.
+    /// Durably truncates a divergent log to the start of the batch containing `offset`. The caller
+    /// must lower the checkpoints first (see [`Log::prepare_truncation`]). Waits for in-flight
+    /// flushes.
     ///
     /// # Errors
-    /// As [`Log::read`] and [`Log::open`]. Neither the log nor its directory takes writes after an error: what is in memory may no
-    /// longer be what is on disk. A log that takes none already is refused, and stays as it is.
+    /// As [`Log::read`] and [`Log::open`]. An error fails the log and its directory, since memory
+    /// and disk may disagree. An already failed log returns an error and is unchanged.
     pub fn truncate_to(&mut self, offset: i64, now_ms: i64) -> Result<(), OpenError> {
         let first = self.segments.first().map_or(0, |first| first.base_offset());
         if offset < first && offset < self.end_offset {
@@ -66,12 +67,13 @@ impl Log {
         truncated
     }
 
-    /// Drops all records and begins anew at `offset` (a follower whose leader no longer has what would come next). The
-    /// caller must have lowered the checkpoints first (see [`Log::prepare_truncation`]). Waits for a flush that is under way.
+    /// Deletes all records and restarts at `offset`, for a follower behind the leader's log start.
+    /// The caller must lower the checkpoints first (see [`Log::prepare_truncation`]). Waits for
+    /// in-flight flushes.
     ///
     /// # Errors
-    /// When files cannot be made or removed. As after [`Log::truncate_to`] no writes are taken any more then, but for want of room,
-    /// or of descriptors, for the new segment: the log is as it was. A log that takes no writes already is refused.
+    /// If the log has failed or a file operation fails. This is fatal as for [`Log::truncate_to`],
+    /// except that lack of space or descriptors for the new segment changes nothing.
     pub fn reset_to(&mut self, offset: i64, now_ms: i64) -> Result<(), DiskError> {
         let shared = Arc::clone(&self.shared);
         let folder = self.folder_to_cut(&shared)?;
@@ -103,7 +105,7 @@ impl Log {
         }
     }
 
-    /// Even a full disk is no excuse: a part may have been done.
+    /// Fails the log even on a full disk, since the operation may be partly done.
     fn failed_for_good(&mut self, error: &DiskError) {
         if !self.failed {
             self.shared.failure().record(error);
@@ -117,15 +119,16 @@ impl Log {
         self.truncations += 1;
         self.hot.clear();
         self.unsynced.clear();
-        // There is an active segment whatever fails from here on.
+        // Keep an active segment even if later steps fail.
         let old = std::mem::replace(&mut self.segments, vec![Arc::new(new)]);
-        // Newest first: a crash in between leaves no gap but the one before the new segment, which holds nothing yet.
+        // Newest first: a crash in between leaves no gap but the one before the new segment, which
+        // holds nothing yet.
         for old in old.iter().rev().filter(|old| old.base_offset() != offset) {
             old.remove(&*self.disk)?;
         }
         self.end_offset = offset;
         self.shared.set_start_offset(offset);
-        // Nothing is there that could be missing; the log may yet begin anew at a smaller offset.
+        // An empty log has nothing to lose and may still restart at a lower offset.
         self.shared.set_recovery_point(0);
         self.shared.clear_cut();
         self.active_since_ms = now_ms;
@@ -182,13 +185,13 @@ impl Log {
     fn cut(&self, active: &Segment, position: u64, offset: i64) -> Result<(), OpenError> {
         active.truncate(position)?;
         active.truncate_from(offset)?;
-        // What the indexes no longer say of the timestamps comes from the batches after the last entry.
+        // Rescan the batches after the last index entry to restore the timestamps.
         let start = active.last_indexed_position().unwrap_or(0);
         active.scan(start, i64::MAX, self.config.index_interval_bytes, &mut |_| {})?;
         Ok(())
     }
 
-    /// Where `offset` begins, looked up.
+    /// Looks up the physical position of `offset`.
     ///
     /// # Errors
     /// As [`Log::read`].
@@ -203,26 +206,24 @@ impl Log {
         Ok(OffsetPosition { offset, segment_base: segment.base_offset(), position })
     }
 
-    /// Forgets idempotent producers that have been silent for `expiration_ms`.
+    /// Expires idempotent producers that have been idle for `expiration_ms`.
     pub fn expire_producers(&mut self, now_ms: i64, expiration_ms: i64) {
         self.producers.expire(now_ms, expiration_ms);
     }
 
-    /// Removes closed segments that retention lets go: older than `retention.ms` (by their largest timestamp),
-    /// over `retention.bytes`, or before the log's start. Nothing past `high_watermark` goes. An active segment
-    /// whose records are all too old is closed, and goes as well. Returns the number of segments removed: none of a log that takes no
-    /// writes any more.
+    /// Deletes closed segments below `high_watermark` that exceed `retention.ms` (by max timestamp)
+    /// or `retention.bytes`, or precede the log start. A fully expired active segment is rolled and
+    /// deleted too. Returns the number deleted, which is 0 for a failed log.
     ///
     /// # Errors
-    /// When a file cannot be made or removed; what is removed stays so. After an error that is not transient the log takes no
-    /// writes any more.
+    /// If a file operation fails. Earlier deletions stand, and a non-transient error fails the log.
     pub fn apply_retention(
         &mut self,
         high_watermark: i64,
         now_ms: i64,
     ) -> Result<usize, DiskError> {
         let shared = Arc::clone(&self.shared);
-        // Its folder may be another log's by now: who cleans up may not know yet that the topic was deleted.
+        // The topic may have been deleted and the directory reused by another log.
         let Some(folder) = self.writable_folder(&shared) else { return Ok(0) };
         let removed = self.remove_expired(&folder, high_watermark, now_ms);
         removed.map_err(|error| self.disk_failed(error))
@@ -234,7 +235,7 @@ impl Log {
         high_watermark: i64,
         now_ms: i64,
     ) -> Result<usize, DiskError> {
-        // First of all: what they leave makes room for a new segment on a full disk.
+        // Delete first, to free space for a new segment on a full disk.
         let mut removed = self.remove_closed(folder, high_watermark, now_ms)?;
         if self.config.delete && self.nothing_is_kept(now_ms) {
             unless_full(self.producers.write_snapshot(&*self.disk, &self.dir, self.end_offset))?;
@@ -269,14 +270,14 @@ impl Log {
         Ok(count)
     }
 
-    /// Whether the active segment goes as well.
+    /// Returns whether the active segment should be deleted too.
     fn nothing_is_kept(&self, now_ms: i64) -> bool {
         let last = self.segments.len() - 1;
         let has_records = self.segments[last].len() > 0;
         (has_records && self.config.retention_bytes == 0) || self.is_expired(last, now_ms)
     }
 
-    /// By the newest timestamp; where no record has one, by when the file was written last.
+    /// Checks the max timestamp, or the modification time if there is none.
     fn is_expired(&self, index: usize, now_ms: i64) -> bool {
         let segment = &self.segments[index];
         if self.config.retention_ms < 0 || segment.len() == 0 {
@@ -305,21 +306,21 @@ impl Log {
             self.unsynced.retain(|s| s.base_offset() != old.base_offset());
             old.remove(&*self.disk)?;
         }
-        // Not those up to the log's start: the batches before it are there still, and mean nothing without what was before them.
+        // Keep snapshots for the remaining batches before the log start, which depend on them.
         Producers::remove_snapshots(&*self.disk, &self.dir, first_left)?;
         self.epochs.truncate_from_start(self.start_offset());
         Ok(())
     }
 
-    /// Makes sure that the file of the leader epochs says when they began before the batches go that do.
+    /// Persists the leader epochs before deleting the batches they could be rebuilt from.
     fn keep_epochs(&mut self, folder: &InFolder<'_>) -> Result<(), DiskError> {
         let unwritten = self.epochs.unwritten(self.shared.epochs_written(), self.end_offset);
         let Some(epochs) = unwritten else { return Ok(()) };
         self.shared.write_epochs(&folder.files(), &epochs, &*self.disk, &self.dir)
     }
 
-    /// Makes sure that a snapshot of the producers is on the disk that needs no batch before `first_left`. Snapshots are not synced
-    /// when they are written, and one that a crash has torn was dropped.
+    /// Ensures a durable producer snapshot that needs no batch before `first_left`. Snapshots are
+    /// not synced on write, and torn ones are dropped.
     pub(super) fn keep_producers(&self, first_left: i64) -> Result<(), DiskError> {
         if !Producers::sync_snapshots(&*self.disk, &self.dir, first_left)? {
             self.producers.write_snapshot(&*self.disk, &self.dir, self.end_offset)?;
@@ -328,8 +329,8 @@ impl Log {
         self.disk.sync_dir(&self.dir)
     }
 
-    /// Moves the log's start (DeleteRecords). The caller makes it durable (checkpoint) before it answers.
-    /// Clamped to the log's end; never moves back. Returns the new start.
+    /// Moves the log's start (DeleteRecords). The caller makes it durable (checkpoint) before it
+    /// answers. Clamped to the log's end; never moves back. Returns the new start.
     pub fn advance_start(&mut self, offset: i64) -> i64 {
         self.shared.clear_cut();
         self.shared.raise_start_offset(offset.min(self.end_offset));
@@ -337,8 +338,8 @@ impl Log {
     }
 }
 
-/// Where a segment is cut so that it ends at an offset, and where it ends then: with its last batch, which may be earlier. The batch that
-/// holds the offset goes, and what came before it may be compacted away.
+/// Returns the truncation position for `offset` and the resulting end offset. That may be lower,
+/// since the containing batch is dropped and earlier ones may be compacted away.
 fn cut_at(segment: &Segment, offset: i64) -> Result<(u64, i64), ReadError> {
     let found = find(segment, offset, segment.len(), false)?.flatten();
     let position = found.map_or(segment.len(), |(position, _)| position);
@@ -352,8 +353,8 @@ fn cut_at(segment: &Segment, offset: i64) -> Result<(u64, i64), ReadError> {
     Ok((position, end))
 }
 
-/// What a full disk does not take of producers and leader epochs: retention makes room, and only a crash before the next flush would
-/// show that it is missing.
+/// Ignores a full disk when saving producers or epochs. Retention frees space, and only a crash
+/// before the next flush would expose the gap.
 fn unless_full(written: Result<(), DiskError>) -> Result<(), DiskError> {
     match written {
         Err(error) if error.is_transient() => {

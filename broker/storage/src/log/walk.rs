@@ -5,18 +5,18 @@ use protocol::records::{BATCH_OVERHEAD, Batch, BatchHeader, RecordsError, Transa
 
 use crate::{DiskError, DiskFile};
 
-/// Bytes read at once: many headers when batches are small, one when they are large.
+/// Bytes per read, covering many small headers or one large batch's.
 const CHUNK_BYTES: usize = 64 * 1024;
-/// A batch that claims to be longer cannot have been taken by a broker (a frame is 100 MiB at most by default).
+/// Sanity limit on batch length. Request frames are at most 100 MiB by default.
 const MAX_BATCH_BYTES: usize = 512 * 1024 * 1024;
-/// Longest batch that is looked into for a marker, which is shorter than 100 bytes.
+/// Maximum batch size inspected for a marker. Markers are under 100 bytes.
 const MAX_MARKER_BYTES: usize = 1024;
 
 /// Why a walk ends early.
 #[derive(Debug)]
 pub(super) enum WalkError {
     Disk(DiskError),
-    /// At the walk's position is no whole, valid batch.
+    /// The batch at the current position is incomplete or invalid.
     Bad(RecordsError),
 }
 
@@ -43,7 +43,7 @@ impl<'a> Walk<'a> {
         Self { file, position: start, end, chunk: Vec::new(), chunk_at: start, chunk_bytes }
     }
 
-    /// Reads this many bytes at once instead: for a walk that is likely to end after a batch or two.
+    /// Sets the read size, for walks that are likely to end after a batch or two.
     pub(super) fn in_chunks_of(mut self, bytes: usize) -> Self {
         self.chunk_bytes = bytes.max(BATCH_OVERHEAD);
         self

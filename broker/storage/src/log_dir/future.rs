@@ -1,7 +1,7 @@
-//! Future logs, as in Kafka (KIP-113): the copy of a log that is to move to this directory from another one of the same broker.
+//! Future logs (KIP-113): copies of logs that are moving to this log directory.
 //!
-//! It is filled in a folder of its own, `<topic>-<partition>.<topic id>-future`, which no start takes for the partition's. Its folder gets
-//! the partition's name when it holds everything.
+//! A future log is written to `<topic>-<partition>.<topic id>-future`, which startup never treats
+//! as the partition. It is renamed once complete.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use super::{Folder, LogDir, UNCLAIMED};
 use crate::log::{Claim, Log, LogConfig, LogShared, OpenError, OpenState};
 use crate::{DiskError, DiskFailure};
 
-/// Kafka's.
+/// The suffix used by Kafka.
 const FUTURE_SUFFIX: &str = "-future";
 
 /// A log that has yet to take its partition's place.
@@ -19,12 +19,11 @@ const FUTURE_SUFFIX: &str = "-future";
 pub struct FutureLog {
     /// The copy.
     pub log: Log,
-    /// The partition.
     folder: Folder,
 }
 
 impl LogDir {
-    /// Begins the copy of a partition's log with an empty one. What an earlier attempt has left is removed.
+    /// Creates an empty future log, removing any earlier attempt.
     ///
     /// # Errors
     /// As [`LogDir::open_log`].
@@ -42,18 +41,19 @@ impl LogDir {
         Ok(FutureLog { log, folder })
     }
 
-    /// Removes the copy of a partition's log, if there is one. Nobody writes to it any more.
+    /// Removes a partition's future log, if any. It must have no writers.
     ///
     /// # Errors
-    /// When its folder cannot be removed.
+    /// If its directory cannot be removed.
     pub fn remove_future(&self, folder: &Folder) -> Result<(), DiskError> {
         self.disk.remove_dir(&self.future_folder(folder))
     }
 
-    /// Removes the copies that the process before has left. Gives topic id and partition of each, so that they may be begun again.
+    /// Removes future logs left by the previous process. Returns their topic ids and partitions, so
+    /// the moves can restart.
     ///
     /// # Errors
-    /// When the directory cannot be listed, or a folder not removed.
+    /// If listing or removal fails.
     pub fn remove_futures(&self) -> Result<Vec<(String, i32)>, DiskError> {
         let names = self.disk.list(&self.path)?;
         let mut found = Vec::new();
@@ -70,11 +70,11 @@ impl LogDir {
         Ok(found)
     }
 
-    /// Lets a copy that holds everything be the partition's log in this directory: durable, and in the checkpoints, when it returns. A
-    /// log that the partition has here from earlier times is put aside.
+    /// Durably promotes a complete future log and checkpoints it. Any older log of the partition
+    /// here is set aside.
     ///
     /// # Errors
-    /// As [`LogDir::open_log`]. The folder may have got the partition's name by then.
+    /// As [`LogDir::open_log`]. The directory may already have been renamed.
     pub fn adopt(
         &self,
         future: FutureLog,
@@ -106,7 +106,7 @@ impl LogDir {
             is_new: false,
         };
         let config = log.config().clone();
-        // Its files are found by their names from here on, which change.
+        // Close the log, since its paths are about to change.
         drop(log);
         let (dir, name) = (self.folder(&folder.topic, folder.partition), folder.name());
         if self.disk.exists(&dir)? {
@@ -148,7 +148,7 @@ impl LogDir {
     }
 }
 
-/// The partition in the name of a future log's folder. (The topic's name may have been cut.)
+/// Parses the partition from a future log's directory name, whose topic may be truncated.
 fn partition_of(name: &str) -> Option<i32> {
     let (partition, _) = name.strip_suffix(FUTURE_SUFFIX)?.rsplit_once('.')?;
     partition.rsplit_once('-')?.1.parse().ok()
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_takes_the_partitions_place_with_all_that_the_log_knew() {
+    fn promoted_future_log_keeps_all_state() {
         let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let open = |dir: &tempfile::TempDir| LogDir::open(Arc::new(OsDisk), dir.path()).unwrap();
         let (from, here) = (open(&from), open(&to));
@@ -192,7 +192,7 @@ mod tests {
         log.begin_epoch(9);
 
         let mut future = begin(&here);
-        // Retention has removed the first batch, and its epoch and producer are known all the same.
+        // Retention removed the first batch, but its epoch and producer must be kept.
         future.log.reset_to(1, 0).unwrap();
         let mut second = batch("x").bytes().to_vec();
         second[..8].copy_from_slice(&1_i64.to_be_bytes());
@@ -205,7 +205,7 @@ mod tests {
         assert_eq!(moved.epochs().entries(), log.epochs().entries());
         drop((moved, here));
 
-        // Killed: it is known where it starts, and nothing has to be scanned.
+        // After a kill, the log start is known and no scan is needed.
         let here = open(&to);
         assert_eq!(here.high_watermark("a.b", 3), Some(1));
         let (again, report) = here.open_log("a.b", 3, "some-id", LogConfig::default(), 0).unwrap();
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_crash_leaves_of_a_copy_is_no_partition_and_is_reported_once() {
+    fn leftover_future_log_is_not_a_partition_and_is_reported_once() {
         let dir = tempfile::tempdir().unwrap();
         let here = LogDir::open(Arc::new(OsDisk), dir.path()).unwrap();
         drop(begin(&here));

@@ -1,7 +1,7 @@
-//! A log directory: a folder a partition (`<topic>-<partition>`), and the files that say how the last shutdown
-//! went, as in Kafka.
+//! A log directory as in Kafka: one `<topic>-<partition>` subdirectory per partition, and shutdown
+//! state files.
 //!
-//! The partitions' folders: which there are, and whose they are.
+//! Lists partition directories and their topics.
 
 mod future;
 mod offsets;
@@ -27,28 +27,23 @@ pub use future::FutureLog;
 
 const LOCK_FILE: &str = ".lock";
 const CLEAN_FILE: &str = ".kafka_cleanshutdown";
-/// Says which topic a partition's folder belongs to.
+/// The file with a partition directory's topic id.
 pub(crate) const METADATA_FILE: &str = "partition.metadata";
 const DELETE_SUFFIX: &str = "-delete";
 const STRAY_SUFFIX: &str = "-stray";
-/// In the place of the topic's id when a folder does not say whose it is.
+/// Placeholder for a missing topic id.
 const UNCLAIMED: &str = "unclaimed";
 
 /// Why a log directory cannot be used.
 #[derive(Debug, Error)]
 pub enum LogDirError {
-    /// A call on the disk failed.
     #[error(transparent)]
     Disk(#[from] DiskError),
-    /// A checkpoint file is broken.
     #[error(transparent)]
     Checkpoint(#[from] CheckpointError),
     /// Another process uses the directory.
     #[error("{} is in use by another process: stop it, or choose another data directory", path.display())]
-    Locked {
-        /// The directory.
-        path: PathBuf,
-    },
+    Locked { path: PathBuf },
 }
 
 /// A log directory that this process holds.
@@ -61,21 +56,22 @@ pub struct LogDir {
     clean_epoch: Option<i64>,
     known: Mutex<Known>,
     failure: Arc<LogDirFailure>,
-    /// Of the logs' folders.
+    /// The entries of the partition directories.
     names: Arc<Names>,
     /// Serialises writers of the checkpoint files.
     writing: Mutex<()>,
     lock: Arc<dyn DiskFile>,
 }
 
-/// A partition's folder, as it is found on the disk.
+/// A partition directory found on disk.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Folder {
-    /// The topic's name, from the folder's.
+    /// The topic name, from the directory name.
     pub topic: String,
-    /// The partition, from the folder's name.
+    /// The partition, from the directory name.
     pub partition: i32,
-    /// The topic's id in Kafka's text form, from `partition.metadata`; `None` when that is not there, or torn, or cannot be read.
+    /// The topic id from `partition.metadata` in Kafka's text form. `None` if missing, torn or
+    /// unreadable.
     pub topic_id: Option<String>,
 }
 
@@ -86,8 +82,7 @@ impl Folder {
 }
 
 impl LogDir {
-    /// Opens a directory, making it if it is missing, and locks it against other processes. Folders of partitions
-    /// that were being deleted are removed.
+    /// Opens or creates the directory and locks it. Completes interrupted partition deletions.
     ///
     /// # Errors
     /// [`LogDirError`].
@@ -121,19 +116,19 @@ impl LogDir {
         })
     }
 
-    /// The same; the logs of both directories keep recent batches in one and the same memory.
+    /// Shares the in-memory tail budget with `other`.
     #[must_use]
     pub fn sharing_memory_with(mut self, other: &LogDir) -> Self {
         self.budget = other.budget.clone();
         self
     }
 
-    /// The directory.
+    /// Returns the directory's path.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// The disk under it.
+    /// Returns the underlying disk.
     pub fn disk(&self) -> &Arc<dyn Disk> {
         &self.disk
     }
@@ -143,21 +138,21 @@ impl LogDir {
         self.clean
     }
 
-    /// The broker epoch under which the last process stopped cleanly; `None` after an unclean stop, or when it did not know
-    /// its epoch. A broker that registers with another one may have lost records (KIP-966).
+    /// The broker epoch under which the last process stopped cleanly; `None` after an unclean stop,
+    /// or when it did not know its epoch. A broker that registers with another one may have lost
+    /// records (KIP-966).
     pub fn clean_shutdown_epoch(&self) -> Option<i64> {
         self.clean_epoch
     }
 
-    /// Whether the directory has failed, and who is to be called when it does.
+    /// Returns the directory's failure state.
     pub fn failure(&self) -> &Arc<LogDirFailure> {
         &self.failure
     }
 
-    /// Opens a partition's log, making its folder if it is missing. `topic_id` is Kafka's text form; a folder that
-    /// belongs to another topic of the same name (deleted and made anew) is put aside under another name. One that does not
-    /// say whose it is holds nothing that was flushed (a flush makes its metadata durable, too), and is put aside as well: it may
-    /// be another topic's.
+    /// Opens or creates a partition's log. `topic_id` is in Kafka's text form. A directory with
+    /// another topic id is set aside. So is one without an id, which has no flushed data and may
+    /// belong to another topic.
     ///
     /// # Errors
     /// [`OpenError`].
@@ -188,7 +183,7 @@ impl LogDir {
     ) -> Result<(Log, RecoveryReport), OpenError> {
         let dir = self.folder(topic, partition);
         let name = (topic.to_owned(), partition);
-        // A log that was open there changes nothing in the folder from here on.
+        // Stop any previous log from modifying the directory.
         let before = self.known.lock().open.get(&name).cloned();
         if let Some(before) = before {
             before.leave();
@@ -208,8 +203,8 @@ impl LogDir {
             state.recovery_point = known.recovery_points.get(&name).copied().unwrap_or(0);
             state.start_offset = known.start_offsets.get(&name).copied().unwrap_or(0);
         } else {
-            // Nothing is synced here: the cluster's metadata says that the partition exists, so an empty folder
-            // that a crash takes is made again. The first flush makes the names durable.
+            // No sync is needed: an empty directory lost in a crash is recreated from the metadata.
+            // The first flush makes it durable.
             self.forget(std::slice::from_ref(&name));
             self.write_without(std::slice::from_ref(&name))?;
             self.make_folder(&dir, topic_id)?;
@@ -227,7 +222,7 @@ impl LogDir {
         Ok(opened)
     }
 
-    /// Makes a log's folder, which says whose it is.
+    /// Creates a partition directory with its topic id file.
     fn make_folder(&self, dir: &Path, topic_id: &str) -> Result<(), DiskError> {
         self.disk.create_dir(dir)?;
         let metadata = format!("version: 0\ntopic_id: {topic_id}");
@@ -235,11 +230,11 @@ impl LogDir {
         file.write_at(&mut [IoSlice::new(metadata.as_bytes())], 0)
     }
 
-    /// Notes that all logs were closed well, under which broker epoch (-1: not known), in Kafka's form (KIP-966): the last
-    /// thing that a process does with the directory.
+    /// Writes Kafka's clean shutdown marker with `broker_epoch`, or -1 if unknown (KIP-966). Must
+    /// be the last write to the directory.
     ///
-    /// After an unclean stop that is noted only once every log has been opened, and so recovered: a process that ends
-    /// before it knows its partitions leaves them to the next one.
+    /// After an unclean shutdown, it is written only once every log has been recovered. Otherwise
+    /// the next process recovers them.
     ///
     /// # Errors
     /// When the file cannot be written, or the directory has failed before.
@@ -254,16 +249,16 @@ impl LogDir {
                 return Ok(());
             }
         }
-        // Who has not registered has not acknowledged anything either.
+        // A broker that never registered has acknowledged nothing.
         let before = self.clean_epoch.filter(|_| broker_epoch < 0);
         let broker_epoch = before.unwrap_or(broker_epoch);
         let content = format!(r#"{{"version":0,"brokerEpoch":{broker_epoch}}}"#);
-        // All that the process before left in doubt has been written again, and synced.
+        // All suspect data from the previous process has been rewritten and synced.
         self.failure.unmark()?;
         self.disk.write_file_atomically(&path, content.as_bytes())
     }
 
-    /// Lets another process, or another broker of this one, take the directory. Nothing may be written to it afterwards.
+    /// Releases the directory lock. No writes are allowed afterwards.
     pub fn release(&self) {
         if let Some(raw) = self.lock.raw()
             && let Err(error) = rustix::fs::flock(&*raw, rustix::fs::FlockOperation::Unlock)
@@ -276,7 +271,8 @@ impl LogDir {
         self.path.join(format!("{topic}-{partition}"))
     }
 
-    /// Partitions that have a folder, sorted. (Or a file of such a name: see [`LogDir::folders`].)
+    /// Returns the sorted partitions that have a directory or a file of that name. See
+    /// [`LogDir::folders`].
     ///
     /// # Errors
     /// When the directory cannot be listed.
@@ -285,11 +281,11 @@ impl LogDir {
         Ok(names.iter().filter_map(|name| parse_folder(name)).collect())
     }
 
-    /// The folders of [`LogDir::partitions`] with the topic that each says it belongs to. Files that only have such a name are left
-    /// out: they are somebody else's.
+    /// Returns the directories of [`LogDir::partitions`] with their topic ids, skipping plain
+    /// files.
     ///
     /// # Errors
-    /// When the directory cannot be listed, or the disk refuses for a reason that concerns more than one folder.
+    /// If listing fails, or a disk error affects more than one directory.
     pub fn folders(&self) -> Result<Vec<Folder>, DiskError> {
         let mut folders = Vec::new();
         for (topic, partition) in self.partitions()? {
@@ -310,7 +306,7 @@ impl LogDir {
         let content = self.disk.read_file(&dir.join(METADATA_FILE))?;
         Ok(content.and_then(|content| {
             let text = String::from_utf8_lossy(&content).into_owned();
-            // It becomes a part of a folder's name when the folder is put aside.
+            // Sanitize it, since it becomes part of a stray directory's name.
             let plain = |c: char| if c.is_ascii_alphanumeric() || c == '-' { c } else { '_' };
             let id =
                 |line: &str| Some(line.strip_prefix("topic_id: ")?.chars().map(plain).collect());

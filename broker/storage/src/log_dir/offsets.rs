@@ -1,6 +1,6 @@
 //! The checkpoint files.
 //!
-//! What is known of a partition before its log is opened.
+//! Checkpointed partition state, available before logs are opened.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -15,18 +15,16 @@ pub(super) const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 pub(super) const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
 pub(super) const START_OFFSETS: &str = "log-start-offset-checkpoint";
 
-/// What the checkpoint files say, or are about to say.
+/// The current and pending contents of the checkpoint files.
 #[derive(Debug, Default)]
 pub(super) struct Known {
     pub(super) recovery_points: BTreeMap<PartitionName, i64>,
     pub(super) start_offsets: BTreeMap<PartitionName, i64>,
     pub(super) high_watermarks: BTreeMap<PartitionName, i64>,
-    /// The logs that are open.
     pub(super) open: BTreeMap<PartitionName, Arc<LogShared>>,
-    /// Of which partitions this process has opened a log: they are as they should be, whatever the stop before was like, and that it
-    /// was clean says nothing of them any more.
+    /// Partitions opened by this process, to which the last shutdown's state no longer applies.
     pub(super) opened: BTreeSet<PartitionName>,
-    /// Removed logs that the checkpoint files may still speak of, and which removal it was.
+    /// Removed logs that may still be in the checkpoint files, with their removal numbers.
     pub(super) stale: BTreeMap<PartitionName, u64>,
     pub(super) removals: u64,
 }
@@ -41,7 +39,7 @@ impl Known {
         })
     }
 
-    /// The partitions that the checkpoint files speak of.
+    /// Returns the partitions listed in the checkpoints.
     pub(super) fn named(&self) -> BTreeSet<PartitionName> {
         let files = [&self.recovery_points, &self.start_offsets, &self.high_watermarks];
         files.into_iter().flat_map(|file| file.keys().cloned()).collect()
@@ -61,8 +59,8 @@ impl Known {
 }
 
 impl LogDir {
-    /// Writes the checkpoints of recovery points and log starts, as they are now in the logs that are open. A partition that
-    /// could not be opened keeps its old entry.
+    /// Writes the checkpoints of recovery points and log starts, as they are now in the logs that
+    /// are open. A partition that could not be opened keeps its old entry.
     ///
     /// # Errors
     /// When a file cannot be written.
@@ -75,9 +73,8 @@ impl LogDir {
         })
     }
 
-    /// As [`LogDir::checkpoint`], with values that the caller gives. They must be of the logs that have these names now: who cannot be
-    /// sure of that, because topics may be deleted and made anew meanwhile, calls that one. What it is not told of keeps its old
-    /// entry.
+    /// Like [`LogDir::checkpoint`] with explicit values, which must belong to the current logs. Do
+    /// not use this if topics may be recreated concurrently. Omitted partitions keep their entries.
     ///
     /// # Errors
     /// When a file cannot be written.
@@ -93,8 +90,8 @@ impl LogDir {
         })
     }
 
-    /// The values are taken under the lock that orders the writers of the files: one that was lowered before a truncation is never
-    /// overwritten by an older one.
+    /// Reads the values under the writer lock, so a value lowered for a truncation is never
+    /// overwritten by a stale one.
     fn write_offsets(&self, take: impl FnOnce(&mut Known)) -> Result<(), DiskError> {
         let _writing = self.writing.lock();
         let (recovery_points, start_offsets) = {
@@ -106,8 +103,8 @@ impl LogDir {
         self.write_file(START_OFFSETS, &start_offsets)
     }
 
-    /// Writes the checkpoint of high watermarks ([`crate::Log::note_high_watermark`]), if any has changed. A partition of which none was
-    /// noted keeps its old entry.
+    /// Checkpoints the high watermarks ([`crate::Log::note_high_watermark`]) if any changed.
+    /// Partitions without one keep their entries.
     ///
     /// # Errors
     /// As [`LogDir::write_high_watermarks`].
@@ -118,8 +115,8 @@ impl LogDir {
         })
     }
 
-    /// As [`LogDir::checkpoint_high_watermarks`], with values that the caller gives; the same holds for them as for those of
-    /// [`LogDir::write_checkpoints`]. It is written again with the next change after an error.
+    /// Like [`LogDir::checkpoint_high_watermarks`] with explicit values, restricted as for
+    /// [`LogDir::write_checkpoints`]. A failed write is retried on the next change.
     ///
     /// # Errors
     /// When the file cannot be written.
@@ -165,18 +162,17 @@ impl LogDir {
         written
     }
 
-    /// The high watermark that was written last, if any: at most what it was at the end.
+    /// Returns the last checkpointed high watermark, a lower bound on the final one.
     pub fn high_watermark(&self, topic: &str, partition: i32) -> Option<i64> {
         let name = (topic.to_owned(), partition);
         self.known.lock().high_watermarks.get(&name).copied()
     }
 
-    /// Whether a partition had durable records, by its recovery point, and has no folder with a log in it that says whose it is:
-    /// somebody has removed or emptied it, or the disk has lost it. Not so when this process has removed it, or has opened a new log in
-    /// its place.
+    /// Returns whether a partition's recovery point shows durable records but its directory, log or
+    /// topic id is missing. `false` if this process removed or replaced the log.
     ///
     /// # Errors
-    /// When the folder cannot be read.
+    /// If the directory cannot be read.
     pub fn has_lost(&self, topic: &str, partition: i32) -> Result<bool, DiskError> {
         let name = (topic.to_owned(), partition);
         let had_records = {

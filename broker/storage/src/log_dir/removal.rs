@@ -1,11 +1,11 @@
-//! How the folders of deleted partitions are removed, and what a folder is called that leaves.
+//! Renames and removes the directories of deleted partitions.
 //!
-//! How folders are put aside that belong to no partition of this node.
+//! Sets aside stray partition directories.
 //!
-//! How partitions that are gone vanish from the checkpoint files.
+//! Removes deleted partitions from the checkpoint files.
 //!
-//! That comes before their folders go: after a crash an entry without a folder would mean that the disk has lost a log
-//! ([`LogDir::has_lost`]).
+//! Entries are removed before directories, because an entry without a directory indicates a lost
+//! log ([`LogDir::has_lost`]).
 
 use std::path::{Path, PathBuf};
 
@@ -15,15 +15,14 @@ use crate::checkpoint::PartitionName;
 use crate::log::LOG_SUFFIX;
 use crate::{DiskError, DiskFailure, OpenMode};
 
-/// The longest name that file systems take.
 const MAX_NAME_BYTES: usize = 255;
 
-/// A topic's id has 22 characters; a folder's metadata may say anything.
+/// A topic id has 22 characters, but the stored one is untrusted.
 const MAX_ID_BYTES: usize = 64;
 
 impl LogDir {
-    /// Removes the folder of a partition of this very topic, if there is one: another topic of the same name may have its
-    /// folder there by now. A crash in the middle leaves a folder that the next start removes.
+    /// Removes a partition's directory unless it belongs to a recreated topic. The next start
+    /// completes an interrupted removal.
     ///
     /// # Errors
     /// When it cannot be renamed or removed.
@@ -33,20 +32,21 @@ impl LogDir {
         self.remove_logs(&[folder]).pop().map_or(Ok(()), Err)
     }
 
-    /// As [`LogDir::remove_log`], of several partitions. Returns why some of them could not be removed; the others were.
+    /// Like [`LogDir::remove_log`] for several partitions. Continues on failure and returns the
+    /// errors.
     pub fn remove_logs(&self, folders: &[Folder]) -> Vec<DiskError> {
         let (renamed, mut errors) = self.rename_to_remove(folders);
         if !renamed.is_empty() {
             errors.extend(self.remove_renamed(&renamed));
-            // If there was no room before, there is now.
+            // Retry the checkpoint now that space has been freed.
             let names: Vec<_> = folders.iter().map(Folder::name).collect();
             errors.extend(self.write_without_if_room(&names).err());
         }
         errors
     }
 
-    /// The first half of [`LogDir::remove_logs`], after which other logs may have the names. Returns what is left for
-    /// [`LogDir::remove_renamed`], which takes its time; after a crash the next start removes it.
+    /// The first phase of [`LogDir::remove_logs`], which frees the names. Returns paths for the
+    /// slower [`LogDir::remove_renamed`]. After a crash, the next start removes them.
     pub fn rename_to_remove(&self, folders: &[Folder]) -> (Vec<PathBuf>, Vec<DiskError>) {
         let mut errors = Vec::new();
         let mut keep = |result: Result<bool, DiskError>| {
@@ -83,13 +83,13 @@ impl LogDir {
         folders.iter().filter_map(|dir| self.disk.remove_dir(dir).err()).collect()
     }
 
-    /// Not so when the folder says that it is another topic's.
+    /// Returns `false` if the directory has another topic's id.
     fn is_of_its_topic(&self, folder: &Folder) -> Result<bool, DiskError> {
         let stored = self.topic_id(&self.folder(&folder.topic, folder.partition))?;
         Ok(stored.is_none() || stored == folder.topic_id)
     }
 
-    /// Returns the new path; `None` when there is no folder.
+    /// Returns the new path, or `None` if the directory does not exist.
     fn rename_folder(&self, folder: &Folder) -> Result<Option<PathBuf>, DiskError> {
         let tag = folder.topic_id.as_deref().unwrap_or(UNCLAIMED);
         let doomed = self.path.join(leaving_name(folder, tag, DELETE_SUFFIX));
@@ -100,7 +100,7 @@ impl LogDir {
         }
     }
 
-    /// Makes renamed folders durable. As with any sync, a failure ends the directory's writing life.
+    /// Makes renames durable. As with any sync, a failure is fatal for the log directory.
     pub(super) fn sync_names(&self) -> Result<(), DiskError> {
         let synced = self.disk.sync_dir(&self.path);
         synced.inspect_err(|error| {
@@ -110,8 +110,8 @@ impl LogDir {
         })
     }
 
-    /// Renames the folder of a partition that no topic claims; its records stay for the operator to decide about, and so do those of
-    /// one that was put aside before. The new name has the id of the topic whose it says it is, if it does.
+    /// Renames a stray partition directory, including its topic id if known. Its records and those
+    /// of earlier strays are kept for an administrator.
     ///
     /// # Errors
     /// When it cannot be renamed.
@@ -126,7 +126,8 @@ impl LogDir {
         self.put_all_aside(&[folder]).pop().map_or(Ok(()), Err)
     }
 
-    /// As [`LogDir::put_aside`], of several folders. Returns why some of them could not be renamed; the others were.
+    /// Like [`LogDir::put_aside`] for several directories. Continues on failure and returns the
+    /// errors.
     pub fn put_all_aside(&self, folders: &[Folder]) -> Vec<DiskError> {
         let names: Vec<_> = folders.iter().map(Folder::name).collect();
         self.forget(&names);
@@ -146,7 +147,7 @@ impl LogDir {
         self.disk.rename(&self.folder(&folder.topic, folder.partition), &aside)
     }
 
-    /// A name that no folder with records has: one without any is removed to make room.
+    /// Picks a free name, deleting a conflicting directory only if it has no records.
     fn name_aside(&self, folder: &Folder) -> Result<PathBuf, DiskError> {
         let tag = folder.topic_id.as_deref().unwrap_or(UNCLAIMED);
         let tag = &tag[..tag.floor_char_boundary(MAX_ID_BYTES)];
@@ -164,7 +165,7 @@ impl LogDir {
         Ok(aside)
     }
 
-    /// Whether the folder of a partition holds records, as far as one can see.
+    /// Returns whether the partition's directory appears to have records.
     pub fn holds_records(&self, topic: &str, partition: i32) -> bool {
         self.has_records(&self.folder(topic, partition))
     }
@@ -180,8 +181,8 @@ impl LogDir {
         })
     }
 
-    /// The partitions' folders are about to go, or to be other logs': waits until the logs that were open there change nothing more by
-    /// their names, and drops what is known of them. The checkpoint files still have it: see [`LogDir::write_without`].
+    /// Waits for the logs to release their directories and drops their in-memory state.
+    /// [`LogDir::write_without`] updates the checkpoint files.
     pub(super) fn forget(&self, names: &[PartitionName]) {
         for name in names {
             let open = self.known.lock().open.remove(name);
@@ -192,8 +193,8 @@ impl LogDir {
         }
     }
 
-    /// Drops what the checkpoint files say of partitions that `is_here` is false of: for the start, when the metadata is known. They
-    /// were removed before a crash, or by a version that has left such entries.
+    /// Drops checkpoint entries for which `is_here` is false, left by a crash or an older version.
+    /// Call this at startup once the metadata is known.
     ///
     /// # Errors
     /// When a file cannot be written, for another reason than a full disk.
@@ -205,8 +206,8 @@ impl LogDir {
         self.write_without_if_room(&others)
     }
 
-    /// As [`LogDir::write_without`], before folders are removed. A full disk does not keep them: that they go makes room, and the files
-    /// are written with the next checkpoint.
+    /// Like [`LogDir::write_without`], but ignores a full disk. The removal frees space, and the
+    /// next checkpoint writes the files.
     pub(super) fn write_without_if_room(&self, names: &[PartitionName]) -> Result<(), DiskError> {
         match self.write_without(names) {
             Err(error) if error.is_transient() => {
@@ -217,7 +218,7 @@ impl LogDir {
         }
     }
 
-    /// Writes the checkpoint files without all partitions that were forgotten, if one of `names` may be there still.
+    /// Rewrites the checkpoints without removed partitions, if any of `names` may still be listed.
     ///
     /// # Errors
     /// When a file cannot be written.
@@ -230,7 +231,7 @@ impl LogDir {
             let known = self.known.lock();
             names.iter().any(|name| known.stale.contains_key(name))
         };
-        // A new partition need not wait for whoever writes just now.
+        // A new partition need not wait for a concurrent checkpoint.
         if !may_be_there() {
             return Ok(());
         }
@@ -255,7 +256,8 @@ impl LogDir {
     }
 }
 
-/// `<topic>-<partition>.<tag><suffix>`. As in Kafka the topic is cut where the name would be too long: the tag says which it is.
+/// Builds `<topic>-<partition>.<tag><suffix>`. As in Kafka, a long topic name is truncated, since
+/// the tag identifies it.
 pub(super) fn leaving_name(folder: &Folder, tag: &str, suffix: &str) -> String {
     let rest = format!("-{}.{tag}{suffix}", folder.partition);
     let room = MAX_NAME_BYTES.saturating_sub(rest.len());

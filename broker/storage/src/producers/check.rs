@@ -1,4 +1,5 @@
-//! Whether a batch or a marker may be appended (Kafka's `ProducerAppendInfo`, `UnifiedLog.analyzeAndValidateProducerState`).
+//! Whether a batch or a marker may be appended (Kafka's `ProducerAppendInfo`,
+//! `UnifiedLog.analyzeAndValidateProducerState`).
 
 use protocol::records::{BatchHeader, TransactionMarker};
 use thiserror::Error;
@@ -6,15 +7,15 @@ use thiserror::Error;
 use super::verification::Verification;
 use super::{Producer, Producers};
 
-/// First version of transactions in which each gets an epoch of its own (KIP-890, KIP-1228).
+/// First transaction version with an epoch per transaction (KIP-890, KIP-1228).
 const RAISED_EPOCH_VERSION: i8 = 2;
 
-/// What to do with a producer's batch.
+/// The result of a sequence check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SequenceCheck {
     /// Append it.
     Append,
-    /// It has been appended before: answer as then.
+    /// A duplicate. Return the original result.
     Duplicate {
         /// Offset of its first record.
         base_offset: i64,
@@ -23,13 +24,12 @@ pub enum SequenceCheck {
     },
 }
 
-/// Why a producer's batch must not be appended.
+/// The reason for rejecting a producer's batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum SequenceError {
     /// A newer instance of the producer has written (INVALID_PRODUCER_EPOCH).
     #[error("epoch {got} of producer {producer_id} is older than {current}")]
     OldEpoch {
-        /// The producer.
         producer_id: i64,
         /// Epoch of the batch.
         got: i16,
@@ -39,40 +39,29 @@ pub enum SequenceError {
     /// A batch is missing before this one (OUT_OF_ORDER_SEQUENCE_NUMBER).
     #[error("sequence {got} of producer {producer_id} where {expected} was expected")]
     OutOfOrder {
-        /// The producer.
         producer_id: i64,
         /// First sequence of the batch.
         got: i32,
-        /// The next in order.
+        /// The expected sequence.
         expected: i32,
     },
     /// A producer id without a sequence (INVALID_RECORD).
     #[error("a batch of producer {producer_id} has no sequence number")]
-    NoSequence {
-        /// The producer.
-        producer_id: i64,
-    },
-    /// A batch of a transaction that does not run here, and that was not verified (INVALID_TXN_STATE).
+    NoSequence { producer_id: i64 },
+    /// The batch's transaction is neither open nor verified (INVALID_TXN_STATE).
     #[error("the partition is not part of an ongoing transaction of producer {producer_id}")]
-    NoTransaction {
-        /// The producer.
-        producer_id: i64,
-    },
-    /// A batch outside of the transaction that its producer has begun here (INVALID_TXN_STATE).
+    NoTransaction { producer_id: i64 },
+    /// A non-transactional batch while the producer has an open transaction (INVALID_TXN_STATE).
     #[error("producer {producer_id} wrote outside of its running transaction")]
-    OutsideTransaction {
-        /// The producer.
-        producer_id: i64,
-    },
+    OutsideTransaction { producer_id: i64 },
 }
 
-/// Why the marker of a transaction must not be appended.
+/// The reason for rejecting a transaction marker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum MarkerError {
-    /// The producer has gone on to a newer epoch (INVALID_PRODUCER_EPOCH).
+    /// The producer has a newer epoch (INVALID_PRODUCER_EPOCH).
     #[error("a marker of epoch {got} for producer {producer_id}, whose epoch is {current}")]
     OldEpoch {
-        /// The producer.
         producer_id: i64,
         /// Epoch of the marker.
         got: i16,
@@ -84,18 +73,17 @@ pub enum MarkerError {
         "a marker of coordinator epoch {got} for producer {producer_id} after one of {current}"
     )]
     OldCoordinator {
-        /// The producer.
         producer_id: i64,
         /// Coordinator epoch of the marker.
         got: i32,
-        /// Of the last marker.
+        /// Coordinator epoch of the last marker.
         current: i32,
     },
 }
 
 impl Producers {
-    /// Decides about a client's batch that is about to be appended; batches without a producer always pass. One of a transaction passes
-    /// when that runs here already; see [`Producers::check_verified`].
+    /// Validates a client's batch. Batches without a producer id always pass. A transactional batch
+    /// needs an open transaction, or see [`Producers::check_verified`].
     ///
     /// # Errors
     /// [`SequenceError`].
@@ -125,7 +113,7 @@ impl Producers {
         }
         self.check_transaction(header, verification)?;
         if let Some(verifying) = self.verifying.get(&producer_id) {
-            // One whose epoch is raised with each transaction begins anew each time.
+            // A producer with an epoch per transaction restarts its sequence each time.
             let is_unknown = known.is_none_or(|known| known.batches.is_empty());
             let expected = match verifying.is_epoch_raised && is_unknown {
                 true => 0,
@@ -143,8 +131,8 @@ impl Producers {
         Err(SequenceError::OutOfOrder { producer_id, got, expected })
     }
 
-    /// Whether a batch is of the epoch and the transaction that it must be of: all that is looked at in a batch of a coordinator, which
-    /// has no sequence numbers.
+    /// Checks only the epoch and transaction, as for coordinator batches, which have no sequence
+    /// numbers.
     ///
     /// # Errors
     /// [`SequenceError`].
@@ -174,16 +162,17 @@ impl Producers {
         if is_verified { Ok(()) } else { Err(SequenceError::NoTransaction { producer_id }) }
     }
 
-    /// Whether a transaction of the producer runs here. Under a newer epoch than the known one it may have ended.
+    /// Returns whether the producer has an open transaction here. In a newer epoch it may have
+    /// ended.
     pub fn is_in_transaction(&self, producer_id: i64, epoch: i16) -> bool {
         let known = self.by_id.get(&producer_id);
         known.is_some_and(|known| known.epoch == epoch && known.transaction.is_some())
     }
 
-    /// Decides about a marker that is about to be appended by a transaction's coordinator.
+    /// Validates a transaction marker.
     ///
-    /// From transaction version 2 on it has the epoch after that of the records. One that comes again is recognised by the same epoch
-    /// where no transaction runs: it may be appended again.
+    /// From transaction version 2, its epoch is one above the records'. A retry has the same epoch
+    /// and no open transaction, and may be appended again.
     ///
     /// # Errors
     /// [`MarkerError`].

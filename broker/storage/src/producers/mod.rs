@@ -1,14 +1,14 @@
-//! What a partition knows of the producers that have an id: the last batches of each, by which a retried batch is recognised and a gap
-//! refused (KIP-98), and its running transaction.
+//! Per-partition producer state: recent batches, to detect duplicates and gaps (KIP-98), and open
+//! transactions.
 //!
-//! Pure but for its snapshot file. Rebuilt from the newest snapshot and the batches after it.
+//! It has no I/O except snapshots, and is rebuilt from the latest snapshot and later batches.
 //!
-//! | file | what |
+//! | file | purpose |
 //! |---|---|
 //! | `check` | whether a batch or a marker may be appended |
 //! | `producer` | one producer: its batches, its transaction |
-//! | `transactions` | which records are not decided yet |
-//! | `verification` | that a transaction's coordinator knows of the partition |
+//! | `transactions` | undecided transactions |
+//! | `verification` | transaction verification |
 //! | `snapshot` | the file |
 
 mod check;
@@ -32,7 +32,7 @@ use verification::Verifying;
 
 use crate::{Disk, DiskError};
 
-/// Producers that one partition remembers; past it the longest silent ones are forgotten at the next expiry.
+/// Maximum producers per partition. The next expiry evicts the longest idle ones beyond it.
 pub const MAX_PRODUCERS: usize = 50_000;
 
 /// A transaction that a marker ends.
@@ -40,7 +40,7 @@ pub const MAX_PRODUCERS: usize = 50_000;
 pub(crate) struct EndedTransaction {
     /// Offset of its first record.
     pub(crate) first_offset: i64,
-    /// All before it is decided then, as far as this log goes.
+    /// The last stable offset in this log once the transaction ends.
     pub(crate) stable_offset: i64,
 }
 
@@ -53,17 +53,17 @@ pub struct Producers {
 }
 
 impl Producers {
-    /// Number of producers remembered.
+    /// Returns the number of tracked producers.
     pub fn len(&self) -> usize {
         self.by_id.len()
     }
 
-    /// Whether none is.
+    /// Returns whether no producers are tracked.
     pub fn is_empty(&self) -> bool {
         self.by_id.is_empty()
     }
 
-    /// All of them, in no order.
+    /// Iterates over all producers in arbitrary order.
     pub fn states(&self) -> impl Iterator<Item = ProducerState> {
         self.by_id.iter().map(|(id, producer)| ProducerState {
             producer_id: *id,
@@ -75,19 +75,20 @@ impl Producers {
         })
     }
 
-    /// The first record of a transaction that is not decided: it runs, or its marker is not before `high_watermark` and so not committed.
+    /// Returns the first offset of the earliest transaction that is open or whose marker is not
+    /// below `high_watermark`.
     pub fn first_unstable(&self, high_watermark: i64) -> Option<i64> {
         self.transactions.first_unstable(high_watermark)
     }
 
-    /// Everything before `high_watermark` is committed, and never truncated.
+    /// Records that everything before `high_watermark` is committed and cannot be truncated.
     pub fn committed(&mut self, high_watermark: i64) {
         self.transactions.committed(high_watermark);
     }
 
-    /// Begins to verify that the first batch of a transaction belongs to one that its coordinator knows of. What is returned is shown
-    /// when the batch is appended ([`Producers::check_verified`]); `None`: the transaction runs here already. `is_epoch_raised`: the
-    /// producer gets a new epoch with each transaction.
+    /// Starts verifying a transaction with its coordinator. Pass the result to
+    /// [`Producers::check_verified`]. Returns `None` if it is already open here. `is_epoch_raised`
+    /// is whether the producer's epoch is bumped per transaction.
     ///
     /// # Errors
     /// [`SequenceError::OldEpoch`].
@@ -111,7 +112,6 @@ impl Producers {
         Ok(Some(verifying.verification))
     }
 
-    /// The last that each producer has written.
     pub(crate) fn last_batches(&self) -> HashMap<i64, LastBatch> {
         let last = |producer: &Producer| match producer.last() {
             Some(last) => LastBatch::Data(last.last_offset),
@@ -127,7 +127,7 @@ impl Producers {
         Some(EndedTransaction { first_offset, stable_offset: next.unwrap_or(offset + 1) })
     }
 
-    /// Notes an appended batch, and the marker that is in it.
+    /// Applies an appended batch and its marker, if any.
     pub(crate) fn update(
         &mut self,
         header: &BatchHeader,
@@ -146,7 +146,7 @@ impl Producers {
             self.verifying.remove(&id);
         }
         if header.is_control() {
-            // Where compaction has left a control batch without its marker, nothing is left of the transaction.
+            // A control batch emptied by compaction has no transaction left to end.
             if let Some(marker) = marker {
                 producer.coordinator_epoch = marker.coordinator_epoch;
                 producer.last_timestamp = header.max_timestamp;
@@ -168,7 +168,8 @@ impl Producers {
         }
     }
 
-    /// Forgets producers that have been silent for `expiration_ms` (`producer.id.expiration.ms`), but none whose transaction runs.
+    /// Expires producers idle for `producer.id.expiration.ms`, unless they have an open
+    /// transaction.
     pub(crate) fn expire(&mut self, now_ms: i64, expiration_ms: i64) {
         let is_fresh = |since_ms: i64| now_ms.saturating_sub(since_ms) < expiration_ms;
         self.verifying.retain(|_, verifying| is_fresh(verifying.since_ms));
@@ -183,7 +184,7 @@ impl Producers {
         }
     }
 
-    /// Takes over from the state before a truncation which ends of transactions are not committed yet.
+    /// Carries uncommitted transaction ends over from the state before a truncation.
     pub(crate) fn keep_ended(&mut self, before: &Self, end_offset: i64) {
         self.transactions.keep_ended(&before.transactions, end_offset);
     }
@@ -197,9 +198,9 @@ impl Producers {
         snapshot::write(self, disk, dir, offset)
     }
 
-    /// The newest readable snapshot of a log that holds the batches from `first_offset` to `end_offset`, and the snapshot's offset.
-    /// Removes newer ones, and those that are older than the first batch: retention has removed batches after them, and a producer
-    /// that wrote one of these would be refused its next batch.
+    /// Loads the latest readable snapshot between `first_offset` and `end_offset`, with its offset.
+    /// Deletes snapshots outside that range. An older one misses batches deleted by retention, so
+    /// their producers would be rejected.
     pub(crate) fn load(
         disk: &dyn Disk,
         dir: &Path,
@@ -209,7 +210,7 @@ impl Producers {
         snapshot::load(disk, dir, first_offset..=end_offset, now_ms)
     }
 
-    /// As [`Producers::load`], but of the snapshots up to an offset, and leaves all of them.
+    /// Like [`Producers::load`] up to an offset, without deleting any snapshot.
     pub(crate) fn as_of(
         disk: &dyn Disk,
         dir: &Path,
@@ -219,12 +220,13 @@ impl Producers {
         snapshot::newest(disk, dir, first_offset..=offset, now_ms)
     }
 
-    /// Removes all snapshots of a log that begins anew.
+    /// Removes all snapshots when a log is reset.
     pub(crate) fn remove_all_snapshots(disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
         snapshot::remove_before(disk, dir, i64::MAX)
     }
 
-    /// Syncs the snapshot at `offset` and the newest one. Returns whether there is any at or after `offset`.
+    /// Syncs the snapshot at `offset` and the newest one. Returns whether there is any at or after
+    /// `offset`.
     pub(crate) fn sync_snapshots(
         disk: &dyn Disk,
         dir: &Path,
@@ -233,7 +235,7 @@ impl Producers {
         snapshot::sync_from(disk, dir, offset)
     }
 
-    /// Syncs the snapshot at `offset`, where nothing is written any more. Returns whether there is one that can be read.
+    /// Syncs the final snapshot at `offset`. Returns whether a readable one exists.
     pub(crate) fn sync_snapshot(
         disk: &dyn Disk,
         dir: &Path,

@@ -1,11 +1,10 @@
-//! One producer, as a partition knows it.
+//! Per-partition state of one producer.
 
-/// Batches that are remembered of one producer: as many as a client may have in flight.
+/// Number of batches retained per producer, which is a client's maximum in flight.
 pub const BATCHES_KEPT: usize = 5;
-/// No marker of a transaction has been seen.
+/// Coordinator epoch before the first transaction marker.
 pub(super) const NO_COORDINATOR_EPOCH: i32 = -1;
 
-/// One remembered batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct SeenBatch {
     pub(super) last_sequence: i32,
@@ -28,15 +27,15 @@ impl SeenBatch {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Producer {
     pub(super) epoch: i16,
-    /// Oldest first, at most [`BATCHES_KEPT`]; empty when the marker of a transaction has brought a new epoch.
+    /// Oldest first, at most [`BATCHES_KEPT`]. Empty after a marker bumps the epoch.
     pub(super) batches: Vec<SeenBatch>,
-    /// When it last wrote, or was read back, by this broker's clock (records may have any timestamp).
+    /// Broker time of the last write or reload. Record timestamps can be arbitrary.
     pub(super) seen_ms: i64,
     /// Timestamp of its last batch or marker.
     pub(super) last_timestamp: i64,
-    /// Of the last marker.
+    /// Coordinator epoch of the last marker.
     pub(super) coordinator_epoch: i32,
-    /// First offset of its running transaction.
+    /// First offset of the open transaction.
     pub(super) transaction: Option<i64>,
 }
 
@@ -56,7 +55,6 @@ impl Producer {
         self.batches.last()
     }
 
-    /// The sequence number that comes next.
     pub(super) fn next_sequence(&self) -> i32 {
         match self.last() {
             Some(last) if last.last_sequence < i32::MAX => last.last_sequence + 1,
@@ -64,7 +62,6 @@ impl Producer {
         }
     }
 
-    /// It writes under this epoch now.
     pub(super) fn set_epoch(&mut self, epoch: i16) {
         if self.epoch != epoch {
             self.epoch = epoch;
@@ -84,24 +81,24 @@ impl Producer {
     }
 }
 
-/// What is to be seen of a producer from outside (DescribeProducers).
+/// State of a producer, as reported by DescribeProducers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ProducerState {
-    /// Its id.
+    /// Producer id.
     pub producer_id: i64,
-    /// Its newest epoch.
+    /// Latest producer epoch.
     pub epoch: i16,
     /// Sequence number of its last record, -1 without one.
     pub last_sequence: i32,
-    /// Of its last batch or marker, ms since 1970.
+    /// Timestamp of the last batch or marker, in milliseconds since the Unix epoch.
     pub last_timestamp: i64,
     /// Coordinator epoch of its last marker, -1 without one.
     pub coordinator_epoch: i32,
-    /// Where its running transaction begins.
+    /// First offset of the open transaction.
     pub transaction_start: Option<i64>,
 }
 
-/// The last that a producer has written: compaction keeps the batch, if need be without records.
+/// A producer's last batch. Compaction retains it, as an empty batch if necessary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LastBatch {
     /// Offset of its last record.

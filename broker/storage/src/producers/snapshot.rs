@@ -1,9 +1,9 @@
 //! Kafka's producer snapshot, version 1 (`ProducerSnapshot.json`), one file `<20 digits>.snapshot`.
 //!
-//! Kafka writes one entry a producer, its last batch: after a restart a client that sends an older one of its batches in
-//! flight again is told that it is out of order, for ever. Here each remembered batch is an entry, the oldest first. Kafka
-//! reads that as well: of the entries of one producer it keeps the last. A producer without batches has one entry, as in Kafka, whose
-//! last offset is -1.
+//! Kafka stores only each producer's last batch, so after a restart a retry of an older in-flight
+//! batch is permanently rejected as out of order. This module writes one entry per retained batch,
+//! oldest first. Kafka can read that too: it keeps each producer's last entry. As in Kafka, a
+//! producer without batches has one entry with last offset -1.
 
 use std::io::IoSlice;
 use std::ops::RangeInclusive;
@@ -16,7 +16,7 @@ use crate::{Disk, DiskError, DiskFailure, OpenMode};
 
 const SUFFIX: &str = ".snapshot";
 const VERSION: i16 = 1;
-/// Version and CRC come before what the CRC covers.
+/// Start of the checksummed bytes, after the version and the CRC.
 const COVERED_FROM: usize = 6;
 const ENTRY_BYTES: usize = 8 + 2 + 4 + 8 + 4 + 8 + 4 + 8;
 const NO_TRANSACTION: i64 = -1;
@@ -29,14 +29,14 @@ pub(super) fn write(
     dir: &Path,
     offset: i64,
 ) -> Result<(), DiskError> {
-    // Not synced: a roll must not wait for the disk. One that a crash tears is known by its CRC, and the
-    // state is rebuilt from an older one and the batches after it.
+    // Not synced, because a roll must not block on the disk. The CRC detects a torn snapshot, and
+    // the state is then rebuilt from an older one and the batches after it.
     let path = dir.join(file_name(offset, SUFFIX));
     let file = disk.open(&path, OpenMode::Create)?;
     let written =
         file.truncate(0).and_then(|()| file.write_at(&mut [IoSlice::new(&encode(producers))], 0));
     if written.is_err() {
-        // Half of one must not pass for the newest.
+        // A partial file must not be treated as the latest snapshot.
         disk.remove(&path)?;
     }
     written
@@ -59,7 +59,7 @@ pub(super) fn load(
         match disk.read_file(&path)?.filter(|_| usable).and_then(|content| decode(&content, now_ms))
         {
             Some(producers) => newest = Some((producers, offset)),
-            // Of records that were cut off, or before some that retention has removed, or torn.
+            // The snapshot covers truncated records, precedes expired records, or is torn.
             None => {
                 disk.remove(&path)?;
                 has_removed = true;
@@ -67,14 +67,14 @@ pub(super) fn load(
         }
     }
     if has_removed {
-        // Others may soon be written in place of the records that were cut off: a snapshot that a crash brings back would call them
-        // known, and what a producer sends again be taken for written.
+        // New records may soon replace the truncated ones. If a crash restored the stale snapshot,
+        // producer retries would be mistaken for duplicates.
         disk.sync_dir(dir)?;
     }
     Ok(newest.unwrap_or_default())
 }
 
-/// The newest readable snapshot among these, and its offset.
+/// Returns the latest readable snapshot and its offset.
 pub(super) fn newest(
     disk: &dyn Disk,
     dir: &Path,
@@ -93,8 +93,9 @@ pub(super) fn newest(
     Ok((Producers::default(), 0))
 }
 
-/// Syncs the snapshots that a log needs which is cut off before `offset`: the newest, which a start reads first, and the one at `offset`,
-/// which serves a log that is truncated to there. Returns whether there is any at or after `offset`.
+/// Syncs the snapshots needed once the records before `offset` are deleted: the latest, read first
+/// at startup, and the one at `offset`, used after truncation to that offset. Returns whether a
+/// snapshot exists at or after `offset`.
 pub(super) fn sync_from(disk: &dyn Disk, dir: &Path, offset: i64) -> Result<bool, DiskError> {
     let sync = |at| disk.open(&dir.join(file_name(at, SUFFIX)), OpenMode::Read)?.sync();
     let snapshots = snapshots(disk, dir)?;
@@ -107,7 +108,7 @@ pub(super) fn sync_from(disk: &dyn Disk, dir: &Path, offset: i64) -> Result<bool
     Ok(true)
 }
 
-/// Syncs the snapshot at `offset`. Returns whether there is one that can be read.
+/// Syncs the snapshot at `offset`. Returns whether it exists and is readable.
 pub(super) fn sync_at(disk: &dyn Disk, dir: &Path, offset: i64) -> Result<bool, DiskError> {
     let path = dir.join(file_name(offset, SUFFIX));
     let content = disk.read_file(&path)?;
@@ -116,7 +117,7 @@ pub(super) fn sync_at(disk: &dyn Disk, dir: &Path, offset: i64) -> Result<bool, 
     }
     match disk.open(&path, OpenMode::Read) {
         Ok(file) => file.sync().map(|()| true),
-        // By retention.
+        // Deleted by retention.
         Err(error) if error.failure == DiskFailure::NotFound => Ok(false),
         Err(error) => Err(error),
     }
@@ -227,7 +228,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_snapshot_comes_back_and_a_torn_one_does_not() {
+    fn snapshot_round_trips_unless_torn() {
         let mut producers = Producers::default();
         for id in 0..3 {
             let batch = |n: i32| SeenBatch {
@@ -236,7 +237,7 @@ mod tests {
                 offset_delta: 2,
                 timestamp: 7,
             };
-            // All of a client's batches in flight are known again after a restart.
+            // All in-flight batches must be recognised after a restart.
             let batches = (0..=id as i32).map(batch).collect();
             let last_timestamp = 7;
             let producer = Producer { batches, last_timestamp, ..Producer::new(1, 5) };
@@ -256,9 +257,9 @@ mod tests {
         }
     }
 
-    /// As versions without transactions have written it: one producer, two batches.
+    /// Written by a version without transactions: one producer, two batches.
     #[test]
-    fn a_snapshot_of_an_earlier_version_is_read() {
+    fn reads_snapshot_of_earlier_version() {
         let mut entries = vec![0, 0, 0, 2];
         for (last_sequence, last_offset) in [(2_i32, 2_i64), (5, 9)] {
             entries.extend(7_i64.to_be_bytes());

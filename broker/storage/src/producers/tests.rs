@@ -22,7 +22,7 @@ fn seen(headers: &[BatchHeader]) -> Producers {
 }
 
 #[test]
-fn the_last_five_batches_are_recognised() {
+fn detects_duplicates_of_last_five_batches() {
     let headers: Vec<_> = (0..7).map(|i| batch(1, 0, i * 2, 2, i64::from(i) * 2)).collect();
     let producers = seen(&headers);
     for header in &headers[2..] {
@@ -34,7 +34,7 @@ fn the_last_five_batches_are_recognised() {
 }
 
 #[test]
-fn a_gap_is_refused_and_the_next_passes() {
+fn rejects_sequence_gap_and_accepts_next_sequence() {
     let producers = seen(&[batch(1, 0, 0, 3, 0)]);
     assert_eq!(producers.check(&batch(1, 0, 3, 1, 0)), Ok(SequenceCheck::Append));
     let gap = SequenceError::OutOfOrder { producer_id: 1, got: 4, expected: 3 };
@@ -42,7 +42,7 @@ fn a_gap_is_refused_and_the_next_passes() {
 }
 
 #[test]
-fn an_old_epoch_is_fenced_and_a_new_one_starts_at_zero() {
+fn fences_old_epoch_and_starts_new_epoch_at_zero() {
     let producers = seen(&[batch(1, 3, 0, 1, 0)]);
     let old = SequenceError::OldEpoch { producer_id: 1, got: 2, current: 3 };
     assert_eq!(producers.check(&batch(1, 2, 1, 1, 0)), Err(old));
@@ -51,7 +51,7 @@ fn an_old_epoch_is_fenced_and_a_new_one_starts_at_zero() {
 }
 
 #[test]
-fn an_unknown_producer_may_start_anywhere() {
+fn unknown_producer_may_start_at_any_sequence() {
     assert_eq!(seen(&[]).check(&batch(9, 5, 77, 1, 0)), Ok(SequenceCheck::Append));
 }
 
@@ -66,9 +66,9 @@ fn sequences_wrap() {
     assert_eq!(producers.check(&batch(2, 0, 2, 1, 3)), Ok(SequenceCheck::Append));
 }
 
-/// By the broker's clock: the batch's own timestamp may be of any time.
+/// Expiry uses the broker's clock because batch timestamps can be arbitrary.
 #[test]
-fn silent_producers_are_forgotten() {
+fn idle_producers_expire() {
     let mut producers = seen(&[batch(1, 0, 0, 1, 0)]);
     producers.expire(1_000, 2_000);
     assert_eq!(producers.len(), 1);
@@ -96,7 +96,7 @@ const NO_TRANSACTION: Result<SequenceCheck, SequenceError> =
     Err(SequenceError::NoTransaction { producer_id: 1 });
 
 #[test]
-fn the_first_batch_of_a_transaction_is_verified_and_the_next_ones_are_not() {
+fn verifies_only_first_batch_of_transaction() {
     let mut producers = Producers::default();
     let (first, second) = (transactional(1, 0, 0, 0), transactional(1, 0, 1, 1));
     assert_eq!(producers.check(&first), NO_TRANSACTION);
@@ -108,9 +108,10 @@ fn the_first_batch_of_a_transaction_is_verified_and_the_next_ones_are_not() {
     assert_eq!(producers.check(&second), Ok(SequenceCheck::Append));
 }
 
-/// The transaction may have been aborted after its coordinator has answered: nobody would end what is written now.
+/// If the transaction aborted after the coordinator responded, the append would leave a hanging
+/// transaction.
 #[test]
-fn a_marker_in_between_makes_a_verification_void() {
+fn intervening_marker_invalidates_verification() {
     let mut producers = Producers::default();
     let shown = producers.begin_verification(1, (0, 0), false, 0).unwrap();
     end(&mut producers, 1, 0, 0);
@@ -121,16 +122,16 @@ fn a_marker_in_between_makes_a_verification_void() {
     assert_eq!(passes, Ok(SequenceCheck::Append));
 }
 
-/// The first was refused for now, and comes again.
+/// The first batch got a retriable error and is retried.
 #[test]
-fn a_later_batch_does_not_overtake_the_one_that_was_verified_first() {
+fn later_batch_cannot_overtake_first_verified_batch() {
     let mut producers = Producers::default();
     let shown = producers.begin_verification(1, (0, 0), false, 0).unwrap();
     assert_eq!(producers.begin_verification(1, (0, 1), false, 0), Ok(shown));
     let early = producers.check_verified(&transactional(1, 0, 1, 0), shown);
     let expected = SequenceError::OutOfOrder { producer_id: 1, got: 1, expected: 0 };
     assert_eq!(early, Err(expected));
-    // Where each transaction has an epoch of its own it begins at zero, whatever has asked.
+    // With an epoch per transaction, the sequence starts at zero whichever batch was verified.
     let shown = producers.begin_verification(2, (0, 3), true, 0).unwrap();
     let expected = SequenceError::OutOfOrder { producer_id: 2, got: 3, expected: 0 };
     assert_eq!(producers.check_verified(&transactional(2, 0, 3, 0), shown), Err(expected));
@@ -156,7 +157,7 @@ fn markers_are_fenced_by_both_epochs() {
 }
 
 #[test]
-fn what_is_not_decided_or_not_committed_is_unstable() {
+fn undecided_or_uncommitted_transactions_are_unstable() {
     let mut producers = Producers::default();
     producers.update(&transactional(1, 0, 0, 10), None, 0);
     producers.update(&transactional(2, 0, 0, 11), None, 0);
@@ -170,7 +171,7 @@ fn what_is_not_decided_or_not_committed_is_unstable() {
 }
 
 #[test]
-fn a_producer_with_a_running_transaction_is_not_forgotten() {
+fn producer_with_open_transaction_does_not_expire() {
     let mut producers = seen(&[batch(2, 0, 0, 1, 0)]);
     producers.update(&transactional(1, 0, 0, 1), None, 0);
     producers.expire(i64::MAX, 1);

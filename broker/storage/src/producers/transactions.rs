@@ -1,13 +1,13 @@
-//! The transactions in one partition: those that run, and those whose end is not known to be committed.
+//! A partition's open transactions, and those whose marker may be uncommitted.
 
 use std::collections::BTreeMap;
 
-/// By the offset of their first record.
+/// Transactions keyed by first offset.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub(super) struct Transactions {
-    /// Whose it is.
+    /// Producer id of each open transaction.
     running: BTreeMap<i64, i64>,
-    /// The offset of its marker, which may still be truncated: the transaction runs again then.
+    /// Marker offset of each ended transaction. Truncating the marker reopens it.
     ended: BTreeMap<i64, i64>,
 }
 
@@ -21,7 +21,7 @@ impl Transactions {
         self.ended.insert(first_offset, marker_offset);
     }
 
-    /// The first record that is not decided while everything before `high_watermark` is committed.
+    /// Returns the first unstable offset for the given `high_watermark`.
     pub(super) fn first_unstable(&self, high_watermark: i64) -> Option<i64> {
         let running = self.running.first_key_value().map(|(first, _)| *first);
         let mut ended = self.ended.iter().filter(|(_, marker)| **marker >= high_watermark);
@@ -29,19 +29,19 @@ impl Transactions {
         running.into_iter().chain(ended).min()
     }
 
-    /// Forgets the ends that are committed.
+    /// Drops transactions whose marker is committed.
     pub(super) fn committed(&mut self, high_watermark: i64) {
         if !self.ended.is_empty() {
             self.ended.retain(|_, marker| *marker >= high_watermark);
         }
     }
 
-    /// Where the first transaction begins that still runs when this one has ended.
+    /// Returns the first offset of the earliest other open transaction.
     pub(super) fn first_running_without(&self, first_offset: i64) -> Option<i64> {
         self.running.keys().copied().find(|first| *first != first_offset)
     }
 
-    /// Takes over what another state knows of ends before `end_offset`: one that was read back from a snapshot does not know them.
+    /// Copies transactions that ended before `end_offset` from `known`. Snapshots omit them.
     pub(super) fn keep_ended(&mut self, known: &Self, end_offset: i64) {
         for (first, marker) in known.ended.iter().filter(|(_, marker)| **marker < end_offset) {
             self.ended.insert(*first, *marker);

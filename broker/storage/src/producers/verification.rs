@@ -1,22 +1,22 @@
-//! Verification (KIP-890): before the first batch of a transaction is appended, the transaction's coordinator is asked whether the
-//! partition takes part in it. A marker that comes in between makes the answer void.
+//! Transaction verification (KIP-890). Before a transaction's first append, the coordinator must
+//! confirm that it includes the partition. An intervening marker invalidates the confirmation.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Of all partitions: a number that was given once is never given again.
+/// Shared by all partitions, so values are never reused.
 static NEXT: AtomicU64 = AtomicU64::new(1);
 
-/// What an append shows to prove that its transaction was verified.
+/// Token that proves an append's transaction was verified.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Verification(u64);
 
-/// What is known of a producer between the question and the first batch of its transaction.
+/// Producer state between the verification request and the transaction's first append.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Verifying {
     pub(super) verification: Verification,
     epoch: i16,
-    /// Of all batches that asked. A later one must not be appended before it: the earlier one, tried again, would be out of order for
-    /// ever.
+    /// Lowest sequence that requested verification. Appending a later batch first would leave its
+    /// retries permanently out of order.
     pub(super) lowest_sequence: i32,
     /// The producer gets a new epoch with each transaction (transaction.version 2).
     pub(super) is_epoch_raised: bool,
@@ -29,7 +29,7 @@ impl Verifying {
         Self { verification, epoch, lowest_sequence: sequence, is_epoch_raised, since_ms: now_ms }
     }
 
-    /// Another batch of the producer asks.
+    /// Adds another batch of the producer to this verification.
     pub(super) fn join(&mut self, epoch: i16, sequence: i32) {
         if epoch > self.epoch {
             (self.epoch, self.lowest_sequence) = (epoch, sequence);

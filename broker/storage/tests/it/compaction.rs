@@ -1,4 +1,5 @@
-//! Compaction beside a model: whatever is written, interrupted and opened again, the newest record of each key is there.
+//! Model-based compaction tests: each key's latest record survives writes, interruptions and
+//! reopening.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -26,7 +27,7 @@ fn keyed(records: &[(u32, Option<u32>)], codec: Compression, timestamp: i64) -> 
     Batch::parse(&builder.build().unwrap()).unwrap()
 }
 
-/// Runs compaction over all that is closed; how many groups of segments were rewritten.
+/// Compacts all closed segments. Returns the number of segment groups rewritten.
 fn compact(log: &mut Log, keys: &mut KeyOffsets, now_ms: i64) -> usize {
     log.flush().unwrap();
     let Some(mut run) = log.plan_compaction(RULES, log.end(), now_ms) else { return 0 };
@@ -39,7 +40,7 @@ fn compact(log: &mut Log, keys: &mut KeyOffsets, now_ms: i64) -> usize {
     count
 }
 
-/// The newest record of each key, with its offset.
+/// Returns the latest record of each key with its offset.
 fn newest(log: &Log) -> BTreeMap<String, (i64, Option<String>)> {
     let text = |bytes: &bytes::Bytes| String::from_utf8_lossy(bytes).into_owned();
     let records = read_all(log, log.start_offset(), 700).into_iter();
@@ -55,12 +56,12 @@ fn reopen(dir: &Path, log: Log) -> Log {
 }
 
 #[test]
-fn the_newest_record_of_each_key_stays_whatever_is_written() {
+fn retains_latest_record_of_each_key() {
     for seed in 0..30 {
         let mut random = fastrand::Rng::with_seed(seed);
         let dir = tempfile::tempdir().unwrap();
         let mut log = open(dir.path(), small());
-        // Some have room for few keys only.
+        // Some runs use a small key map.
         let mut keys = KeyOffsets::new([800, 100_000][random.usize(..2)]);
         let mut expected: BTreeMap<String, (i64, Option<String>)> = BTreeMap::new();
         for step in 0..200 {
@@ -74,7 +75,7 @@ fn the_newest_record_of_each_key_stays_whatever_is_written() {
                 expected.insert(key.to_string(), (offset, value));
             }
             if random.u32(..25) == 0 {
-                // No tombstone is old enough to go.
+                // No tombstone has expired.
                 compact(&mut log, &mut keys, 0);
             }
             if random.u32(..60) == 0 {
@@ -89,7 +90,7 @@ fn the_newest_record_of_each_key_stays_whatever_is_written() {
 }
 
 #[test]
-fn old_records_and_tombstones_go_and_the_log_gets_short() {
+fn removes_superseded_records_and_tombstones() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), small());
     let mut keys = KeyOffsets::new(100_000);
@@ -105,23 +106,23 @@ fn old_records_and_tombstones_go_and_the_log_gets_short() {
     assert_eq!((left.len(), &left["1"].1, &left["2"].1), (5, &None, &None));
     assert_eq!(compact(&mut log, &mut keys, 0), 0, "nothing is new");
 
-    // A later run takes the tombstones when their time is up.
+    // A later run removes expired tombstones.
     for now_ms in [999, 1_000] {
         log.append(&keyed(&[(9, Some(1))], Compression::None, 0), 0, None, 0).unwrap();
         log.roll(0).unwrap();
         assert!(compact(&mut log, &mut keys, now_ms) >= 1);
         assert_eq!(newest(&log).contains_key("1"), now_ms < 1_000);
     }
-    // What had become short is one segment by now.
+    // The shrunken segments have been merged.
     assert!(log.segment_count() < 5, "{}", log.segment_count());
     let log = reopen(dir.path(), log);
     assert_eq!(newest(&log).len(), 4);
 }
 
-/// A run takes as many keys as its memory has room for; the next one goes on behind them, in the middle of a segment if need be.
-/// Each closed segment begins with a snapshot of producers; those of replaced ones would pile up where nothing is deleted.
+/// Each closed segment has a producer snapshot. Without retention, those of replaced segments would
+/// accumulate.
 #[test]
-fn snapshots_go_with_the_segments_that_are_replaced() {
+fn deletes_snapshots_of_replaced_segments() {
     let dir = tempfile::tempdir().unwrap();
     let (mut log, mut keys) = (open(dir.path(), small()), KeyOffsets::new(100_000));
     let count = |ending: &str| {
@@ -137,7 +138,7 @@ fn snapshots_go_with_the_segments_that_are_replaced() {
 }
 
 #[test]
-fn a_segment_with_more_keys_than_there_is_room_for_is_compacted_in_several_runs() {
+fn compacts_segment_in_several_runs_when_key_map_is_full() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), LogConfig { segment_bytes: 100_000, ..small() });
     let mut keys = KeyOffsets::new(0);
@@ -152,7 +153,7 @@ fn a_segment_with_more_keys_than_there_is_room_for_is_compacted_in_several_runs(
     assert!(runs > 3 && runs < 100, "{runs}");
     let left = read_all(&log, 0, 700);
     assert_eq!(offsets(&left), (300..600).collect::<Vec<_>>());
-    // One batch with more keys than there is room for: nothing is written anew in vain.
+    // A single batch that overflows the key map must not cause a useless rewrite.
     let records: Vec<_> = (0..300).map(|key| (key, Some(2))).collect();
     log.append(&keyed(&records, Compression::None, 0), 0, None, 0).unwrap();
     log.roll(0).unwrap();
@@ -160,7 +161,7 @@ fn a_segment_with_more_keys_than_there_is_room_for_is_compacted_in_several_runs(
 }
 
 #[test]
-fn a_log_that_was_truncated_or_expired_meanwhile_keeps_what_it_has() {
+fn discards_result_after_concurrent_truncation_or_expiry() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), small());
     let mut keys = KeyOffsets::new(100_000);
@@ -180,7 +181,7 @@ fn a_log_that_was_truncated_or_expired_meanwhile_keeps_what_it_has() {
 }
 
 #[test]
-fn a_reader_of_an_old_segment_asks_again() {
+fn reader_of_replaced_segment_retries() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), LogConfig { index_interval_bytes: 0, ..small() });
     let mut keys = KeyOffsets::new(100_000);
@@ -199,7 +200,7 @@ fn a_reader_of_an_old_segment_asks_again() {
 }
 
 #[test]
-fn a_log_that_is_cut_where_records_were_compacted_away_opens_again() {
+fn reopens_log_truncated_in_compacted_gap() {
     for cut in [3, 100, 150, 299, 302] {
         let dir = tempfile::tempdir().unwrap();
         let mut log = open(dir.path(), small());
@@ -230,9 +231,9 @@ fn fill_keyed(log: &mut Log, count: u32) {
     }
 }
 
-/// A batch that is emptied keeps the time of its records: a segment that begins with one has an age.
+/// An emptied batch keeps its timestamp, so a segment that starts with one has an age.
 #[test]
-fn the_newest_record_is_one_that_is_there() {
+fn newest_record_lookup_ignores_removed_records() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), small());
     for timestamp in [90, 10, 20, 30] {
@@ -247,7 +248,7 @@ fn the_newest_record_is_one_that_is_there() {
 }
 
 #[test]
-fn who_copies_a_compacted_log_knows_where_its_epochs_began() {
+fn copy_of_compacted_log_preserves_epoch_start_offsets() {
     let (one, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let mut log = open(one.path(), small());
     for epoch in 0..3 {
@@ -272,9 +273,10 @@ fn who_copies_a_compacted_log_knows_where_its_epochs_began() {
     }
 }
 
-/// A log that is cut before that offset lacks records of which others have an older one. A crash does not make it forget.
+/// A log truncated below this offset lacks keys for which other replicas have an older record. The
+/// offset must survive a crash.
 #[test]
-fn a_log_knows_for_which_records_it_has_dropped_others() {
+fn persists_offset_of_superseding_records() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), small());
     for round in 0..300 {
@@ -286,7 +288,7 @@ fn a_log_knows_for_which_records_it_has_dropped_others() {
     let mut run = log.plan_compaction(RULES, log.end(), 0).unwrap();
     let mut keys = KeyOffsets::new(100_000);
     run.index(&mut keys, &|| false).unwrap();
-    // One group of segments of several.
+    // Compact only the first segment group.
     let compacted = run.next_group(&keys, &|| false).unwrap().unwrap();
     assert!(log.take_compacted(&compacted).unwrap());
     let mut log = reopen(dir.path(), log);

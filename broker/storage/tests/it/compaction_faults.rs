@@ -1,4 +1,4 @@
-//! What comes between a run of compaction and its end, and what is left of a log after it.
+//! Faults and concurrent operations during compaction.
 
 use std::io;
 use std::path::Path;
@@ -19,7 +19,7 @@ const RULES: CompactionRules = CompactionRules {
     delete_retention_ms: 1_000,
 };
 
-/// Records of one size. `version` is a part of their value.
+/// Writes equally sized records whose values include `version`.
 fn write(log: &mut Log, count: i64, version: i64) {
     let end = log.end_offset();
     for offset in end..end + count {
@@ -28,7 +28,7 @@ fn write(log: &mut Log, count: i64, version: i64) {
     }
 }
 
-/// The first group of segments, written anew.
+/// Rewrites the first segment group.
 fn first_group(log: &mut Log) -> Compacted {
     log.flush().unwrap();
     let mut run = log.plan_compaction(RULES, log.end(), 0).unwrap();
@@ -37,10 +37,10 @@ fn first_group(log: &mut Log) -> Compacted {
     run.next_group(&keys, &|| false).unwrap().unwrap()
 }
 
-/// A clean stop leaves a snapshot of producers with a transaction that runs. It ends, its producer is forgotten, and its marker is compacted
-/// away: nothing in the log contradicts that snapshot any more.
+/// A clean shutdown snapshots an open transaction. Once it ends, its producer expires and its
+/// marker is compacted, nothing in the log contradicts that snapshot.
 #[test]
-fn no_transaction_runs_again_whose_marker_was_compacted_away() {
+fn transaction_stays_closed_after_marker_is_compacted() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), small());
     log.append(&record(Some((7, 0)), 1, 0), 0, None, 0).unwrap();
@@ -58,7 +58,7 @@ fn no_transaction_runs_again_whose_marker_was_compacted_away() {
     assert_eq!((markers(&log), log.producers().first_unstable(log.end_offset())), (0, None));
     let recovery_point = log.recovery_point();
     drop(log);
-    // As a power failure may leave one that was written shortly before.
+    // Simulate a snapshot torn by a power failure.
     std::fs::write(newest_snapshot(dir.path()), []).unwrap();
     let state = OpenState { recovery_point, ..OpenState::default() };
     let log = try_open(dir.path(), small(), state).unwrap().0;
@@ -70,9 +70,9 @@ fn newest_snapshot(dir: &Path) -> std::path::PathBuf {
     paths.filter(|path| path.extension().is_some_and(|suffix| suffix == "snapshot")).max().unwrap()
 }
 
-/// An unclean election: the same segment is cut, gets other records, and is closed at the same offset again.
+/// After an unclean election, the segment is truncated, refilled and closed at the same offset.
 #[test]
-fn what_was_written_after_a_truncation_is_not_replaced_by_what_was_before() {
+fn stale_compaction_does_not_replace_writes_after_truncation() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), small());
     write(&mut log, 100, 0);
@@ -85,9 +85,9 @@ fn what_was_written_after_a_truncation_is_not_replaced_by_what_was_before() {
     assert!(values.eq((3..100).map(|offset| value(1_000 + offset))));
 }
 
-/// The checkpoints say by then where the log will end.
+/// The checkpoints already hold the new end offset.
 #[test]
-fn a_log_that_is_about_to_be_truncated_takes_no_compacted_segment() {
+fn rejects_compacted_segment_while_truncation_is_pending() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), small());
     write(&mut log, 100, 0);
@@ -98,9 +98,9 @@ fn a_log_that_is_about_to_be_truncated_takes_no_compacted_segment() {
     assert_eq!(log.end_offset(), 10);
 }
 
-/// The disk gets full while the old segments and the new one take up room.
+/// The disk fills while both the old and new segments exist.
 #[test]
-fn a_disk_that_gets_full_at_the_end_of_a_run_is_not_taken_for_a_broken_one() {
+fn full_disk_at_end_of_compaction_is_not_a_device_failure() {
     for (refused, is_taken) in [("compacted-offset.tmp", true), ("aborted-listed-from-", false)] {
         let dir = tempfile::tempdir().unwrap();
         let full = Arc::new(AtomicBool::new(false));
@@ -116,7 +116,7 @@ fn a_disk_that_gets_full_at_the_end_of_a_run_is_not_taken_for_a_broken_one() {
         let (disk, state) = (Arc::new(BoundedDisk::new(disk, 64)), OpenState::default());
         let opened = Log::open(disk, dir.path(), small(), state, HotBudget::new(0), 0);
         let mut log = opened.unwrap().0;
-        // The second segment has a list of aborted transactions, and the first one gets it.
+        // The first segment inherits the second one's aborted transaction index.
         write(&mut log, 5, 0);
         log.roll(0).unwrap();
         log.append(&record(Some((7, 0)), 1, 5), 0, None, 0).unwrap();

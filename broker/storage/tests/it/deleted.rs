@@ -1,4 +1,4 @@
-//! Topics that are deleted, some of which are made anew.
+//! Deleted and recreated topics.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ fn open_log(logs: &LogDir, id: &str) -> Log {
     logs.open_log("t", 0, id, small(), 0).unwrap().0
 }
 
-/// Everything that changes files, as whoever does not know yet that the topic was deleted may call it.
+/// Calls every mutating method, like a caller unaware that the topic was deleted.
 fn use_in_every_way(log: &mut Log) {
     let end = log.end_offset();
     assert_eq!(log.apply_retention(end, i64::MAX).unwrap(), 0);
@@ -30,8 +30,8 @@ fn use_in_every_way(log: &mut Log) {
 }
 
 #[test]
-fn a_removed_log_changes_nothing_in_the_folder_of_the_next() {
-    // It may have begun anywhere, its owner may not have ended it, and the new one may have no file yet.
+fn removed_log_does_not_modify_successor_directory() {
+    // Vary the start offset, whether the old log was closed, and whether the new one has files.
     for (begins, ended, records) in [(0, true, 30), (0, false, 30), (50, true, 30), (0, true, 0)] {
         let dir = tempfile::tempdir().unwrap();
         let logs = open(dir.path());
@@ -63,9 +63,9 @@ fn a_removed_log_changes_nothing_in_the_folder_of_the_next() {
     }
 }
 
-/// A crash right after that must not make the next topic of that name look as if the disk had lost it.
+/// Otherwise, after a crash, a recreated topic would appear to have lost its data.
 #[test]
-fn the_checkpoints_forget_partitions_before_their_folders_go() {
+fn removes_checkpoint_entries_before_directories() {
     let checkpoints = ["recovery-point-offset", "log-start-offset", "replication-offset"];
     let dir = tempfile::tempdir().unwrap();
     let logs = open(dir.path());
@@ -94,9 +94,9 @@ fn the_checkpoints_forget_partitions_before_their_folders_go() {
     }
 }
 
-/// Older versions have left such entries for good.
+/// Older versions never removed such entries.
 #[test]
-fn what_is_known_of_partitions_that_are_not_here_is_dropped() {
+fn drops_checkpoint_entries_of_absent_partitions() {
     let dir = tempfile::tempdir().unwrap();
     let logs = open(dir.path());
     let entry = |topic: &str| ((topic.to_owned(), 0), 10, 0);
@@ -114,7 +114,7 @@ fn what_is_known_of_partitions_that_are_not_here_is_dropped() {
 
 /// Kafka allows 249 characters.
 #[test]
-fn partitions_of_the_longest_name_can_be_removed_and_put_aside() {
+fn removes_and_quarantines_partitions_with_longest_name() {
     let ids = ["AAAAAAAAAAAAAAAAAAAAAA", "BBBBBBBBBBBBBBBBBBBBBB"];
     for len in [224, 225, 249] {
         let dir = tempfile::tempdir().unwrap();
@@ -144,7 +144,7 @@ fn partitions_of_the_longest_name_can_be_removed_and_put_aside() {
 }
 
 #[test]
-fn a_folder_that_cannot_be_put_aside_keeps_no_other() {
+fn quarantine_failure_does_not_block_other_directories() {
     let dir = tempfile::tempdir().unwrap();
     let logs = open(dir.path());
     for partition in 0..2 {

@@ -1,4 +1,4 @@
-//! How many files are open does not grow with partitions or segments.
+//! The number of open files does not grow with partitions or segments.
 
 use std::io;
 use std::path::Path;
@@ -10,7 +10,7 @@ use storage::{BoundedDisk, Disk, Log, LogConfig, LogDir, OsDisk};
 
 use crate::support::{fill, small};
 
-/// Files that may be open when all is durable.
+/// Maximum open files once all writes are durable.
 const CAPACITY: usize = 3;
 const PARTITIONS: i32 = 20;
 
@@ -19,10 +19,10 @@ fn open(logs: &LogDir, partition: i32, config: LogConfig) -> Log {
 }
 
 #[test]
-fn flushes_that_overlap_leave_no_file_open() {
+fn overlapping_flushes_leave_no_file_open() {
     let dir = tempfile::tempdir().unwrap();
     let [begun, other_synced] = [(); 2].map(|()| Arc::new(Barrier::new(2)));
-    // Of a pair of flushes; more than two while there is none.
+    // Counts for the current pair of flushes. Above two when there is none.
     let [syncs, synced] = [(); 2].map(|()| Arc::new(AtomicUsize::new(2)));
     let hook = {
         let (begun, other_synced) = (Arc::clone(&begun), Arc::clone(&other_synced));
@@ -66,7 +66,7 @@ fn flushes_that_overlap_leave_no_file_open() {
     assert!(disk.open_count() <= CAPACITY, "{} of {} are open", disk.open_count(), flushed.len());
 }
 
-/// Retention leaves such a segment in every partition that nobody writes to.
+/// Retention leaves an empty segment in every idle partition.
 #[test]
 fn empty_segments_are_closed_after_a_crash() {
     let dir = tempfile::tempdir().unwrap();
@@ -84,9 +84,9 @@ fn empty_segments_are_closed_after_a_crash() {
     assert!(disk.open_count() <= CAPACITY, "{} of {} are open", disk.open_count(), opened.len());
 }
 
-/// When nothing is known of a recovery point, all segments are recovered.
+/// Without a recovery point, all segments are recovered.
 #[test]
-fn a_log_of_many_unflushed_segments_is_recovered_with_few_files() {
+fn recovers_many_unflushed_segments_with_few_open_files() {
     const LIMIT: usize = 40;
     let dir = tempfile::tempdir().unwrap();
     let logs = LogDir::open(Arc::new(OsDisk), dir.path()).unwrap();

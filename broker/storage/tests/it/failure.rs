@@ -1,4 +1,4 @@
-//! After a failed sync nothing is durable that was not before.
+//! No further data becomes durable after a failed sync.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -11,7 +11,7 @@ use storage::{BoundedDisk, Disk, DiskError, DiskFailure, Log, LogConfig, LogDir,
 
 use crate::support::{batch, fill, offsets, read_all, small};
 
-/// Reports a late write that has failed as Linux does: once, to the first who syncs a segment.
+/// Reports a writeback error as Linux does: once, to the first segment sync.
 fn fails_once(fail: &Arc<AtomicBool>) -> Arc<HookedDisk> {
     let fail = Arc::clone(fail);
     HookedDisk::new(move |call, path| {
@@ -25,7 +25,7 @@ fn open(logs: &LogDir, partition: i32) -> Log {
 }
 
 #[test]
-fn after_a_failed_sync_nothing_more_is_durable() {
+fn nothing_becomes_durable_after_failed_sync() {
     let dir = tempfile::tempdir().unwrap();
     let fail = Arc::new(AtomicBool::new(false));
     let logs = LogDir::open(fails_once(&fail), dir.path()).unwrap();
@@ -64,9 +64,9 @@ fn after_a_failed_sync_nothing_more_is_durable() {
     assert!(!logs.was_clean());
 }
 
-/// The system takes what it could not write for clean: another sync would not bring it to the disk.
+/// The kernel marks the failed pages clean, so another sync would not persist them.
 #[test]
-fn what_a_failed_sync_left_in_doubt_is_written_again_at_the_next_start() {
+fn restart_rewrites_data_after_failed_sync() {
     for fails in [false, true] {
         let dir = tempfile::tempdir().unwrap();
         let fail = Arc::new(AtomicBool::new(false));
@@ -96,7 +96,7 @@ fn what_a_failed_sync_left_in_doubt_is_written_again_at_the_next_start() {
         let synced = calls.iter().filter(|(call, _)| *call == Call::Sync).count();
         let written = calls.iter().filter(|(call, _)| *call == Call::Write).count();
         assert!(synced > 3 && calls.iter().all(|(_, base)| *base >= 30), "{calls:?}");
-        // One of no bytes holds each file open.
+        // A zero-length write keeps each file open.
         assert_eq!(written, if fails { 2 * synced } else { synced }, "{calls:?}");
         log.close().unwrap();
         logs.mark_clean(1).unwrap();
@@ -104,9 +104,9 @@ fn what_a_failed_sync_left_in_doubt_is_written_again_at_the_next_start() {
     }
 }
 
-/// An error of a write that the process before has left to the system is reported to those only who have the file open.
+/// Writeback errors from the previous process are reported only to open handles.
 #[test]
-fn what_the_last_process_wrote_is_synced_by_the_handle_that_read_it() {
+fn recovery_syncs_through_the_handle_that_read() {
     let dir = tempfile::tempdir().unwrap();
     let logs = LogDir::open(Arc::new(OsDisk), dir.path()).unwrap();
     let (mut log, _) = logs.open_log("t", 0, "id", small(), 0).unwrap();
@@ -117,7 +117,7 @@ fn what_the_last_process_wrote_is_synced_by_the_handle_that_read_it() {
     let disk = HookedDisk::new(move |call, path| {
         let read = &mut *read.lock().unwrap();
         match call {
-            // Of no bytes: it is held from here on.
+            // A zero-length write keeps the file open from here on.
             Call::Write => drop(read.insert(path.to_owned())),
             Call::Open => drop(counted.fetch_add(read.contains(path).into(), Ordering::SeqCst)),
             Call::Sync => drop(read.remove(path)),
@@ -132,9 +132,9 @@ fn what_the_last_process_wrote_is_synced_by_the_handle_that_read_it() {
     assert_eq!(opened_again.load(Ordering::SeqCst), 0);
 }
 
-/// The process may end as soon as it hears of a failure, and the next one has to know.
+/// The process may exit as soon as it sees the error, and the next start must detect it.
 #[test]
-fn whoever_hears_of_a_failure_finds_it_noted_for_the_next_start() {
+fn persists_failure_before_reporting_it() {
     let dir = tempfile::tempdir().unwrap();
     let marker = dir.path().join(".write-failed");
     let fail = Arc::new(AtomicBool::new(false));
@@ -149,9 +149,9 @@ fn whoever_hears_of_a_failure_finds_it_noted_for_the_next_start() {
     assert!(noted.load(Ordering::SeqCst));
 }
 
-/// Somebody has lowered `retention.ms` because the disk is full.
+/// An administrator lowers `retention.ms` because the disk is full.
 #[test]
-fn retention_makes_room_on_a_full_disk() {
+fn retention_frees_space_on_full_disk() {
     let dir = tempfile::tempdir().unwrap();
     let full = Arc::new(AtomicBool::new(false));
     let is_full = Arc::clone(&full);

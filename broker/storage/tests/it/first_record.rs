@@ -1,4 +1,4 @@
-//! What the first record of a log costs, and what is left of it.
+//! Cost and durability of a log's first record.
 
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -8,7 +8,7 @@ use storage::{Log, LogConfig, LogDir};
 
 use crate::support::{batch, fill, small};
 
-/// A log directory, and the files and folders in it that are synced.
+/// Returns a log directory and the list of paths synced in it.
 fn watched(path: &Path) -> (LogDir, Arc<Mutex<Vec<String>>>) {
     let synced: Arc<Mutex<Vec<String>>> = Arc::default();
     let (seen, root) = (Arc::clone(&synced), path.to_owned());
@@ -47,7 +47,7 @@ fn nothing_is_synced_twice_for_a_first_record() {
     assert_eq!(taken(), [&format!("t-0/{segment}"), "t-0", metadata, ""]);
     flush_a_record(&mut first);
     assert_eq!(taken(), [format!("t-0/{segment}")]);
-    // The log directory was synced after this one's folder was made in it.
+    // The log directory was already synced after this partition's directory was created.
     flush_a_record(&mut second);
     assert_eq!(taken(), [&format!("t-1/{segment}"), "t-1", "t-1/partition.metadata"]);
     let mut third = open(&logs, 2, LogConfig::default());
@@ -55,9 +55,9 @@ fn nothing_is_synced_twice_for_a_first_record() {
     assert_eq!(taken().last().unwrap(), "", "its folder is new");
 }
 
-/// Two flushes of a new log at once: the second finds done what the first has done.
+/// Two concurrent flushes of a new log.
 #[test]
-fn a_flush_leaves_out_what_another_has_synced_since_it_was_planned() {
+fn flush_skips_files_synced_since_it_was_planned() {
     let dir = tempfile::tempdir().unwrap();
     let (logs, synced) = watched(dir.path());
     let mut log = open(&logs, 0, LogConfig::default());
@@ -72,9 +72,10 @@ fn a_flush_leaves_out_what_another_has_synced_since_it_was_planned() {
     assert!(plans.iter().all(|plan| log.flushed(plan)));
 }
 
-/// As long as there is one segment its batches say all epochs. Later ones must not be without the first ones' beginnings.
+/// With one segment, all epochs can be rebuilt from its batches. Their start offsets must not be
+/// lost once there are more.
 #[test]
-fn leader_epochs_outlive_a_crash_with_and_without_their_file() {
+fn leader_epochs_survive_crash_with_or_without_checkpoint() {
     let epochs =
         |log: &Log| log.epochs().entries().iter().map(|e| (e.epoch, e.start_offset)).collect();
     for (rolls, expires) in [(false, false), (true, false), (false, true)] {

@@ -22,7 +22,7 @@ fn epochs(log: &Log) -> Vec<(i32, i64)> {
 }
 
 #[test]
-fn flushes_that_end_out_of_order_leave_the_newest_epochs() {
+fn out_of_order_flushes_keep_latest_epochs() {
     let dir = tempfile::tempdir().unwrap();
     let logs = log_dir(dir.path());
     let (mut log, _) = logs.open_log("t", 0, "id", LogConfig::default(), 0).unwrap();
@@ -48,7 +48,7 @@ fn flushes_that_end_out_of_order_leave_the_newest_epochs() {
 }
 
 #[test]
-fn flushes_of_one_log_at_once_all_succeed() {
+fn concurrent_flushes_succeed() {
     let dir = tempfile::tempdir().unwrap();
     let logs = log_dir(dir.path());
     let (mut log, _) = logs.open_log("t", 0, "id", LogConfig::default(), 0).unwrap();
@@ -68,9 +68,9 @@ fn flushes_of_one_log_at_once_all_succeed() {
     assert_eq!(log.recovery_point(), 150);
 }
 
-/// A flush may still be under way when the topic has been deleted and made anew.
+/// A flush may still be running after the topic is deleted and recreated.
 #[test]
-fn a_flush_of_a_removed_log_writes_nothing_into_the_next_of_its_name() {
+fn flush_of_removed_log_does_not_touch_recreated_log() {
     let dir = tempfile::tempdir().unwrap();
     let logs = log_dir(dir.path());
     let (mut old, _) = logs.open_log("t", 0, "old", small(), 0).unwrap();
@@ -85,9 +85,10 @@ fn a_flush_of_a_removed_log_writes_nothing_into_the_next_of_its_name() {
     assert!(!logs.failure().has_failed());
 }
 
-/// A flush may be noted after a truncation has made its closed segment the active one, and that one has been closed again.
+/// A flush may complete after truncation has reactivated its segment and the segment has rolled
+/// again.
 #[test]
-fn a_flush_from_before_a_truncation_leaves_what_came_after_to_the_next() {
+fn flush_started_before_truncation_leaves_later_writes_dirty() {
     let dir = tempfile::tempdir().unwrap();
     let synced: Arc<Mutex<Vec<String>>> = Arc::default();
     let seen = Arc::clone(&synced);

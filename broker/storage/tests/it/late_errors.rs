@@ -1,5 +1,5 @@
-//! Errors of the system's own late writes, reported as Linux does it (`errseq_t`): to each open file once, at its next sync; who
-//! opens a file hears of an error only if nobody has heard of it yet.
+//! Writeback errors with Linux `errseq_t` semantics. Each open file sees an error once, at its next
+//! sync. A newly opened file sees it only if it is still unreported.
 
 use std::fs::File;
 use std::io::{self, IoSlice};
@@ -12,7 +12,7 @@ use storage::{Disk, DiskError, DiskFile, LogConfig, LogDir, OpenMode, OsDisk};
 
 use crate::support::fill;
 
-/// Of all segments together: there is one in these tests.
+/// Error state shared by all segments. These tests use only one.
 #[derive(Debug, Default)]
 struct LateErrors {
     count: u64,
@@ -27,12 +27,12 @@ struct LinuxFile {
     file: Arc<dyn DiskFile>,
     disk: LinuxDisk,
     is_log: bool,
-    /// Errors that it has been told of.
+    /// Number of errors reported to this handle.
     told: Mutex<u64>,
 }
 
 impl LinuxDisk {
-    /// What was written last is lost, and its pages are taken for clean.
+    /// Drops the latest writes and treats their pages as clean.
     fn lose(&self) {
         let errors = &mut *self.0.lock().unwrap();
         errors.count += 1;
@@ -82,7 +82,7 @@ impl DiskFile for LinuxFile {
         if !self.is_log {
             return Ok(());
         }
-        // All wait for the same late writes, and look then.
+        // All syncs wait for the same writeback, then check for errors.
         std::thread::yield_now();
         let fails = {
             let errors = &mut *self.disk.0.lock().unwrap();
@@ -90,7 +90,7 @@ impl DiskFile for LinuxFile {
             errors.heard |= told < errors.count;
             told < errors.count
         };
-        // Whoever has heard of it may take its time to say so.
+        // The thread that sees the error may be slow to report it.
         std::thread::yield_now();
         let error = || DiskError::new("sync", Path::new("log"), io::Error::from_raw_os_error(5));
         if fails { Err(error()) } else { Ok(()) }
@@ -107,7 +107,7 @@ impl DiskFile for LinuxFile {
 }
 
 #[test]
-fn an_error_that_one_flush_hears_of_fails_all_that_began_after_it() {
+fn writeback_error_fails_all_later_flushes() {
     const THREADS: usize = 4;
     const ROUNDS: usize = 150;
     const FLUSHES: usize = 6;
@@ -117,7 +117,7 @@ fn an_error_that_one_flush_hears_of_fails_all_that_began_after_it() {
         let disk = LinuxDisk::default();
         let logs = LogDir::open(Arc::new(disk.clone()), dir.path()).unwrap();
         let (mut log, _) = logs.open_log("t", 0, "id", LogConfig::default(), 0).unwrap();
-        // The names are synced: what is left to do is the same for all.
+        // Sync the directory entries first, so that all flushes have the same work.
         fill(&mut log, 0, 1);
         log.flush().unwrap();
         fill(&mut log, 1, 2);

@@ -25,7 +25,7 @@ fn every_offset_can_be_read_from_any_segment() {
 }
 
 #[test]
-fn a_read_stops_at_its_bound_and_returns_one_batch_in_any_case() {
+fn read_respects_limit_but_returns_at_least_one_batch() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), LogConfig::default());
     fill(&mut log, 0, 5);
@@ -43,7 +43,7 @@ fn a_read_stops_at_its_bound_and_returns_one_batch_in_any_case() {
 }
 
 #[test]
-fn a_read_sends_no_half_of_a_large_batch() {
+fn read_does_not_return_partial_large_batch() {
     let dir = tempfile::tempdir().unwrap();
     // An entry for each batch but the first.
     let mut log = open(dir.path(), LogConfig { index_interval_bytes: 0, ..LogConfig::default() });
@@ -58,7 +58,7 @@ fn a_read_sends_no_half_of_a_large_batch() {
 }
 
 #[test]
-fn the_hot_tail_returns_what_the_file_does() {
+fn hot_tail_matches_file() {
     let cold_dir = tempfile::tempdir().unwrap();
     let hot_dir = tempfile::tempdir().unwrap();
     let mut cold = open(cold_dir.path(), small());
@@ -81,7 +81,7 @@ fn the_hot_tail_returns_what_the_file_does() {
 }
 
 #[test]
-fn a_clean_stop_needs_no_scan_and_an_unclean_one_scans_the_tail_only() {
+fn scans_only_tail_and_only_after_unclean_shutdown() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), small());
     fill(&mut log, 0, 100);
@@ -107,7 +107,7 @@ fn a_clean_stop_needs_no_scan_and_an_unclean_one_scans_the_tail_only() {
 }
 
 #[test]
-fn a_torn_tail_is_cut_and_appends_go_on() {
+fn truncates_torn_tail_and_resumes_appends() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), LogConfig::default());
     fill(&mut log, 0, 10);
@@ -128,7 +128,7 @@ fn a_torn_tail_is_cut_and_appends_go_on() {
 }
 
 #[test]
-fn a_flipped_bit_cuts_the_tail_but_is_an_error_in_what_was_durable() {
+fn bit_flip_truncates_tail_but_is_an_error_in_durable_data() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), small());
     fill(&mut log, 0, 40);
@@ -136,7 +136,7 @@ fn a_flipped_bit_cuts_the_tail_but_is_an_error_in_what_was_durable() {
     drop(log);
     let path = dir.path().join("00000000000000000000.log");
     let file = fs::OpenOptions::new().write(true).open(&path).unwrap();
-    // In the header of the second batch: its magic byte.
+    // Corrupt the magic byte of the second batch.
     let second = protocol::records::BatchHeader::parse(&fs::read(&path).unwrap()).unwrap().size();
     file.write_all_at(&[77], second as u64 + 16).unwrap();
 
@@ -201,7 +201,7 @@ fn records_are_found_by_time() {
 }
 
 #[test]
-fn a_size_of_zero_keeps_nothing_that_is_committed() {
+fn zero_retention_bytes_deletes_all_committed_records() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), LogConfig { retention_bytes: 0, ..small() });
     fill(&mut log, 0, 3);
@@ -212,7 +212,7 @@ fn a_size_of_zero_keeps_nothing_that_is_committed() {
 }
 
 #[test]
-fn records_without_timestamps_expire_by_their_file() {
+fn records_without_timestamps_expire_by_file_time() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), LogConfig { retention_ms: 60_000, ..small() });
     log.append(&batch(&["timeless"], -1), 0, None, 0).unwrap();
@@ -256,7 +256,7 @@ fn retention_by_time_size_and_start() {
 }
 
 #[test]
-fn truncation_goes_back_to_any_offset() {
+fn truncates_to_any_offset() {
     for to in [0, 1, 37, 59, 60] {
         let dir = tempfile::tempdir().unwrap();
         let mut log = open(dir.path(), small());
@@ -278,7 +278,7 @@ fn truncation_goes_back_to_any_offset() {
 }
 
 #[test]
-fn a_batch_larger_than_a_segment_is_refused() {
+fn rejects_batch_larger_than_segment() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), small());
     let large = batch(&[&"x".repeat(3_000)], 0);
@@ -328,9 +328,9 @@ fn producer_state_survives_a_restart_of_any_kind() {
     }
 }
 
-/// A silent gap otherwise, for consumers and for followers.
+/// Skipping would leave a silent gap for consumers and followers.
 #[test]
-fn what_does_not_fit_is_not_skipped() {
+fn does_not_skip_batch_exceeding_read_limit() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), small());
     fill(&mut log, 0, 60);
@@ -341,10 +341,10 @@ fn what_does_not_fit_is_not_skipped() {
     }
 }
 
-/// Seed 11000665 of elections: a flush that was under way wrote the epochs from before a truncation over those after it. Its
-/// followers were told again and again that they had parted from a leader with such a file.
+/// Regression test for elections seed 11000665: an in-flight flush restored the epochs from before
+/// a truncation. That leader repeatedly told its followers that they had diverged.
 #[test]
-fn a_flush_that_a_truncation_overtakes_leaves_no_epochs_behind() {
+fn flush_racing_truncation_leaves_no_stale_epochs() {
     for crashes in [false, true] {
         let dir = tempfile::tempdir().unwrap();
         let mut log = open(dir.path(), LogConfig::default());
@@ -379,9 +379,9 @@ fn a_flush_that_a_truncation_overtakes_leaves_no_epochs_behind() {
     }
 }
 
-/// A log that begins anew writes its epochs itself, and nothing else would.
+/// A reset must write the epochs itself, because nothing else would.
 #[test]
-fn a_flush_that_a_new_beginning_overtakes_leaves_no_epochs_behind() {
+fn flush_racing_reset_leaves_no_stale_epochs() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), LogConfig::default());
     log.append(&batch(&["a", "b"], 1), 1, None, 0).unwrap();
@@ -398,7 +398,7 @@ fn a_flush_that_a_new_beginning_overtakes_leaves_no_epochs_behind() {
 }
 
 #[test]
-fn truncation_in_the_middle_of_a_batch_takes_all_of_it() {
+fn mid_batch_truncation_removes_whole_batch() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), small());
     log.append(&batch(&["a", "b", "c"], 1), 0, None, 0).unwrap();
@@ -410,7 +410,7 @@ fn truncation_in_the_middle_of_a_batch_takes_all_of_it() {
 }
 
 #[test]
-fn a_flush_says_nothing_of_what_came_after_a_truncation() {
+fn flush_does_not_cover_writes_after_truncation() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), small());
     fill(&mut log, 0, 10);
@@ -429,7 +429,7 @@ fn a_flush_says_nothing_of_what_came_after_a_truncation() {
 }
 
 #[test]
-fn a_reset_log_begins_where_it_is_told() {
+fn reset_log_starts_at_given_offset() {
     for at in [0, 20, 500] {
         let dir = tempfile::tempdir().unwrap();
         let mut log = open(dir.path(), small());
@@ -448,7 +448,8 @@ fn a_reset_log_begins_where_it_is_told() {
     }
 }
 
-/// A follower whose leader's log starts in the middle of a batch begins with the whole batch, also when it was restarted before that.
+/// If the leader's log starts mid-batch, the follower starts with the whole batch, even after a
+/// restart.
 #[test]
 fn an_empty_log_may_begin_at_a_smaller_offset_after_a_restart() {
     for clean in [true, false] {
@@ -463,7 +464,6 @@ fn an_empty_log_may_begin_at_a_smaller_offset_after_a_restart() {
     }
 }
 
-/// Files that are kept open in the test below.
 const KEPT_FILES: usize = 3;
 
 #[test]

@@ -20,7 +20,7 @@ fn a_directory_has_one_owner() {
 }
 
 #[test]
-fn it_knows_how_the_last_run_ended() {
+fn detects_clean_and_unclean_shutdown() {
     let dir = tempfile::tempdir().unwrap();
     let logs = open(dir.path()).unwrap();
     assert!(!logs.was_clean());
@@ -50,9 +50,9 @@ fn it_knows_how_the_last_run_ended() {
     assert_eq!(offsets(&read_all(&log, 4, 999)), (4..10).collect::<Vec<_>>());
 }
 
-/// A broker that is stopped while it still waits for the metadata has recovered nothing.
+/// A broker stopped while waiting for metadata has not recovered its logs.
 #[test]
-fn a_stop_before_logs_are_opened_leaves_them_to_be_recovered() {
+fn shutdown_before_opening_logs_keeps_recovery_pending() {
     let dir = tempfile::tempdir().unwrap();
     let logs = open(dir.path()).unwrap();
     for partition in 0..2 {
@@ -71,7 +71,7 @@ fn a_stop_before_logs_are_opened_leaves_them_to_be_recovered() {
         }
         logs.mark_clean(7).unwrap();
     }
-    // And a stop after a clean one changes nothing, nor does it forget under which epoch that was.
+    // After a clean shutdown, such a stop preserves the clean state and its epoch.
     for _ in 0..2 {
         let logs = open(dir.path()).unwrap();
         assert!(logs.was_clean());
@@ -80,9 +80,10 @@ fn a_stop_before_logs_are_opened_leaves_them_to_be_recovered() {
     }
 }
 
-/// The checkpoints speak of the log that was there before; a crash before they are written again must not make it this one's.
+/// The checkpoints describe the previous log. A crash before they are rewritten must not apply them
+/// to the new one.
 #[test]
-fn a_replica_that_comes_back_is_not_held_to_what_it_had_before() {
+fn readded_replica_ignores_old_checkpoints() {
     let dir = tempfile::tempdir().unwrap();
     let name = || ("t".to_owned(), 0);
     for restarted in [false, true] {
@@ -112,7 +113,7 @@ fn a_replica_that_comes_back_is_not_held_to_what_it_had_before() {
 }
 
 #[test]
-fn a_topic_made_anew_starts_empty_and_a_removed_one_leaves_nothing() {
+fn recreated_topic_is_empty_and_removed_topic_leaves_no_files() {
     let dir = tempfile::tempdir().unwrap();
     let logs = open(dir.path()).unwrap();
     let (mut log, _) = logs.open_log("t-1", 0, "old", LogConfig::default(), 0).unwrap();
@@ -132,7 +133,8 @@ fn a_topic_made_anew_starts_empty_and_a_removed_one_leaves_nothing() {
     logs.remove_log("t-1", 0, "new").unwrap();
     logs.remove_log("t-1", 0, "new").unwrap();
     assert_eq!(logs.partitions().unwrap(), []);
-    // Whose it is became durable with the first flush; what says nothing may be anybody's.
+    // The topic id became durable with the first flush. A directory without one may belong to any
+    // topic.
     let (mut log, _) = logs.open_log("t-1", 0, "new", LogConfig::default(), 0).unwrap();
     log.append(&batch(&["x"], 0), 0, None, 0).unwrap();
     drop(log);
@@ -150,9 +152,9 @@ fn a_topic_made_anew_starts_empty_and_a_removed_one_leaves_nothing() {
     assert!(!dir.path().join("gone-0.id-delete").exists());
 }
 
-/// Housekeeping may run while topics are deleted and made anew, or a replica leaves and comes back.
+/// Housekeeping may run while a topic is recreated or a replica is removed and re-added.
 #[test]
-fn checkpoints_speak_of_the_logs_that_are_open_now() {
+fn checkpoints_cover_currently_open_logs() {
     for next_id in ["new", "old"] {
         let dir = tempfile::tempdir().unwrap();
         let logs = open(dir.path()).unwrap();
@@ -165,7 +167,7 @@ fn checkpoints_speak_of_the_logs_that_are_open_now() {
         logs.checkpoint().unwrap();
         logs.checkpoint_high_watermarks().unwrap();
         let (mut new, _) = logs.open_log("t", 0, next_id, LogConfig::default(), 0).unwrap();
-        // Whoever held the old log still does.
+        // The old log is still referenced.
         old.note_high_watermark(19);
         logs.checkpoint().unwrap();
         logs.checkpoint_high_watermarks().unwrap();
@@ -180,9 +182,9 @@ fn checkpoints_speak_of_the_logs_that_are_open_now() {
     }
 }
 
-/// Its folder could not be removed when the replica left: that the last stop was clean says nothing of what was written since.
+/// Removing the replica's directory failed. The last clean shutdown does not cover later writes.
 #[test]
-fn a_log_that_is_opened_again_is_recovered() {
+fn recovers_reopened_log() {
     let dir = tempfile::tempdir().unwrap();
     let logs = open(dir.path()).unwrap();
     logs.mark_clean(1).unwrap();
@@ -199,9 +201,9 @@ fn a_log_that_is_opened_again_is_recovered() {
     assert!(report.scanned_bytes > 0);
 }
 
-/// Nobody has decided yet what is to become of them.
+/// An administrator has yet to decide what to do with them.
 #[test]
-fn what_was_put_aside_stays_when_another_folder_of_the_same_topic_is() {
+fn quarantine_keeps_earlier_directories_of_same_topic() {
     let dir = tempfile::tempdir().unwrap();
     let logs = open(dir.path()).unwrap();
     let aside = || {
@@ -226,9 +228,9 @@ fn what_was_put_aside_stays_when_another_folder_of_the_same_topic_is() {
     assert_eq!(bytes("t-0.3.id-stray"), 0);
 }
 
-/// Somebody keeps notes there, and a folder has become unreadable: neither concerns the partitions that are well.
+/// Unrelated files and unreadable directories must not affect healthy partitions.
 #[test]
-fn what_only_looks_like_a_partition_stops_nobody() {
+fn ignores_entries_that_only_resemble_partitions() {
     let dir = tempfile::tempdir().unwrap();
     let logs = open(dir.path()).unwrap();
     std::fs::write(dir.path().join("notes-1"), "x").unwrap();
@@ -242,7 +244,7 @@ fn what_only_looks_like_a_partition_stops_nobody() {
 }
 
 #[test]
-fn a_log_that_somebody_has_removed_is_missed_and_one_that_was_deleted_is_not() {
+fn reports_only_externally_removed_log_as_missing() {
     let dir = tempfile::tempdir().unwrap();
     let logs = open(dir.path()).unwrap();
     for partition in 0..5 {
@@ -269,9 +271,9 @@ fn a_log_that_somebody_has_removed_is_missed_and_one_that_was_deleted_is_not() {
     assert_eq!(lost(), []);
 }
 
-/// The message about a corrupt log advises to restore it.
+/// The error for a corrupt log recommends restoring it.
 #[test]
-fn an_older_copy_of_a_log_is_refused_after_a_clean_stop() {
+fn rejects_stale_log_copy_after_clean_shutdown() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("t-0/00000000000000000000.log");
     let mut backup = Vec::new();

@@ -1,4 +1,4 @@
-//! Idempotent producers go on whatever is deleted before they write again.
+//! Idempotent producer state survives record deletion.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -25,7 +25,7 @@ fn open(dir: &std::path::Path) -> (LogDir, Log) {
     (logs, log)
 }
 
-/// The next batch passes, one that is sent again is known, and a gap is refused.
+/// Asserts that the next batch is accepted, a retry deduplicated and a gap rejected.
 fn assert_goes_on(log: &Log, producer: i64, last: i32, offset: i64) {
     let check = |sequence| log.producers().check(batch(producer, sequence).header());
     let duplicate = SequenceCheck::Duplicate { base_offset: offset, timestamp: 0 };
@@ -35,7 +35,7 @@ fn assert_goes_on(log: &Log, producer: i64, last: i32, offset: i64) {
 }
 
 #[test]
-fn producers_go_on_after_their_records_were_deleted_and_a_kill() {
+fn producer_state_survives_record_deletion_and_kill() {
     for retention in [false, true] {
         let dir = tempfile::tempdir().unwrap();
         let (logs, mut log) = open(dir.path());
@@ -51,7 +51,7 @@ fn producers_go_on_after_their_records_were_deleted_and_a_kill() {
         }
         logs.checkpoint().unwrap();
         drop((log, logs));
-        // As often as it is killed.
+        // The state must survive repeated kills.
         for _ in 0..2 {
             let (_logs, log) = open(dir.path());
             assert_eq!((log.start_offset(), log.end_offset()), (4, 4));
@@ -63,7 +63,7 @@ fn producers_go_on_after_their_records_were_deleted_and_a_kill() {
 
 /// Snapshots are not synced when they are written: a power failure may leave empty ones.
 #[test]
-fn retention_removes_nothing_that_only_a_torn_snapshot_knows() {
+fn retention_preserves_state_when_snapshot_is_torn() {
     let dir = tempfile::tempdir().unwrap();
     let (logs, mut log) = open(dir.path());
     append(&mut log, 8, 0);
@@ -87,7 +87,7 @@ fn retention_removes_nothing_that_only_a_torn_snapshot_knows() {
 
 /// A power failure may bring back a snapshot that retention has removed, and tear the one after it.
 #[test]
-fn a_snapshot_from_before_removed_batches_does_not_count() {
+fn ignores_snapshot_older_than_removed_batches() {
     let dir = tempfile::tempdir().unwrap();
     let snapshot = |offset: i64| dir.path().join(format!("t-0/{offset:020}.snapshot"));
     let (logs, mut log) = open(dir.path());
@@ -118,15 +118,15 @@ fn a_snapshot_from_before_removed_batches_does_not_count() {
     assert_eq!(next, Ok(SequenceCheck::Append));
 }
 
-/// The next power failure may bring back what was removed and not synced. By then other records may be in place of those that the snapshot
-/// knows, and what their producer sends again would be taken for written.
+/// A power failure may undo an unsynced removal. If the snapshot's records have been replaced by
+/// then, retries would be mistaken for duplicates.
 #[test]
-fn a_snapshot_that_a_start_removes_stays_removed() {
+fn snapshot_removal_at_startup_is_durable() {
     let dir = tempfile::tempdir().unwrap();
     let (logs, mut log) = open(dir.path());
     append(&mut log, 8, 0);
     drop((log, logs));
-    // The power failure has taken all records, and left the snapshot of a later end.
+    // The power failure lost all records but left a snapshot beyond the log end.
     let folder = dir.path().join("t-0");
     std::fs::write(folder.join("00000000000000000000.log"), b"").unwrap();
     let snapshot = folder.join("00000000000000000009.snapshot");

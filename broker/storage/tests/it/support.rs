@@ -9,10 +9,9 @@ use storage::log::{
 };
 use storage::{BoundedDisk, Disk, Log, LogConfig, OsDisk};
 
-/// Files that a log keeps open.
 const KEPT_FILES: usize = 64;
 
-/// Small segments and dense indexes, so that few records make many.
+/// Returns a config with small segments and dense indexes.
 pub(crate) fn small() -> LogConfig {
     LogConfig { segment_bytes: 2_000, index_interval_bytes: 200, ..LogConfig::default() }
 }
@@ -34,7 +33,7 @@ pub(crate) fn try_open(
     Log::open(disk, dir, config, state, HotBudget::new(0), 0)
 }
 
-/// As [`open`], with memory for the newest batches.
+/// Like [`open`], but caches the newest batches.
 pub(crate) fn open_with(dir: &Path, config: LogConfig, budget: HotBudget) -> Log {
     let disk: Arc<dyn Disk> = Arc::new(BoundedDisk::new(Arc::new(OsDisk), KEPT_FILES));
     Log::open(disk, dir, config, OpenState::default(), budget, 0).unwrap().0
@@ -52,7 +51,7 @@ pub(crate) fn fill(log: &mut Log, from: usize, to: usize) {
     }
 }
 
-/// All records from `offset` on, as a consumer fetches them.
+/// Reads all records from `offset` as a consumer would.
 pub(crate) fn read_all(log: &Log, mut offset: i64, max_bytes: usize) -> Vec<Record> {
     let mut records = Vec::new();
     let upper = log.end();

@@ -1,5 +1,5 @@
-//! Transactions beside a model: whatever is cut, killed, deleted or compacted, a consumer that reads committed records sees these and no
-//! others.
+//! Model-based transaction tests: a `read_committed` consumer sees exactly the committed records
+//! after truncation, crashes, deletion and compaction.
 
 use std::collections::{BTreeMap, HashSet};
 use std::path::Path;
@@ -12,7 +12,7 @@ use crate::support::*;
 
 #[derive(Debug, Clone, PartialEq)]
 enum Event {
-    /// Outside of transactions, or of this producer's.
+    /// A record, transactional if it has a producer.
     Record {
         producer: Option<i64>,
         key: u32,
@@ -23,7 +23,7 @@ enum Event {
     },
 }
 
-/// A log and what was done to it, one event an offset.
+/// A log and its history, one event per offset.
 struct Tested {
     dir: tempfile::TempDir,
     log: Log,
@@ -51,7 +51,7 @@ pub(crate) fn marker(producer: i64, is_commit: bool) -> Batch {
     Batch::parse(&marker.batch(producer, 0, 0).unwrap()).unwrap()
 }
 
-/// What a consumer makes of a fetch: offsets and values, and where it goes on. As Kafka's `CompletedFetch`.
+/// Processes a fetch like Kafka's `CompletedFetch`. Returns the records and next offset.
 fn consume(log: &Log, offset: i64, upper: i64, max_bytes: usize) -> (Vec<(i64, String)>, i64) {
     let search = log.aborted_between(offset, upper);
     let (slice, search) = match log.read(offset, log.bound(upper), max_bytes, true).unwrap() {
@@ -91,7 +91,7 @@ fn consume(log: &Log, offset: i64, upper: i64, max_bytes: usize) -> (Vec<(i64, S
     (seen, next)
 }
 
-/// All that consumers see from an offset on.
+/// Returns the records visible to consumers from `offset`.
 pub(crate) fn committed(log: &Log, mut offset: i64, max_bytes: usize) -> Vec<(i64, String)> {
     let end = log.end_offset();
     let stable = log.producers().first_unstable(end).unwrap_or(end);
@@ -126,7 +126,7 @@ impl Tested {
         running
     }
 
-    /// Offsets and keys of the records that consumers are to see.
+    /// Returns the offsets and keys that consumers should see.
     fn expected(&self) -> Vec<(i64, u32)> {
         let end = self.events.len() as i64;
         let stable = self.running().values().copied().min().unwrap_or(end);
@@ -166,7 +166,7 @@ impl Tested {
         match self.random.u32(..10) {
             0..2 => self.append(Event::Record { producer: None, key }),
             2..8 => self.append(Event::Record { producer: Some(producer), key }),
-            // Of some there is no transaction.
+            // Some producers have no open transaction.
             _ => {
                 let is_commit = self.random.bool();
                 self.append(Event::Marker { producer, is_commit });
@@ -174,7 +174,7 @@ impl Tested {
         }
     }
 
-    /// Stops in some way, loses some index files, and starts again.
+    /// Stops in a random way, deletes some index files and reopens the log.
     fn reopen(&mut self) {
         let clean = self.random.bool();
         if clean {
@@ -208,7 +208,7 @@ impl Tested {
 }
 
 #[test]
-fn consumers_see_what_was_committed_whatever_happens_to_the_log() {
+fn consumers_see_committed_records_under_faults() {
     for seed in 0..40 {
         let mut tested = Tested::new(seed, small());
         for step in 0..250 {
@@ -262,9 +262,9 @@ pub(crate) fn compact(log: &mut Log, now_ms: i64) -> usize {
     count
 }
 
-/// The newest committed record of each key stays, and no aborted one comes to light.
+/// Each key's latest committed record remains, and no aborted record becomes visible.
 #[test]
-fn compaction_knows_what_was_aborted() {
+fn compaction_respects_aborted_transactions() {
     for seed in 0..15 {
         let mut tested = Tested::new(seed, small());
         let mut now_ms = 0;
@@ -305,16 +305,16 @@ fn check_compacted(tested: &mut Tested, context: &str) {
     assert_eq!(first, tested.running().values().copied().min(), "{context}");
 }
 
-/// A leader keeps its newest batches in memory as they came. Compaction removes aborted records from the files, and with the next run
-/// nobody remembers that they were aborted.
+/// A leader caches its newest batches unchanged. Compaction removes aborted records from disk, and
+/// its next run forgets that they were aborted.
 #[test]
-fn aborted_records_are_not_seen_in_memory_either() {
+fn hot_tail_does_not_expose_aborted_records() {
     let dir = tempfile::tempdir().unwrap();
     let log = open_with(dir.path(), small(), HotBudget::new(1 << 20));
     let mut tested = Tested { dir, log, events: Vec::new(), random: fastrand::Rng::with_seed(0) };
     tested.append(Event::Record { producer: Some(7), key: 1 });
     tested.append(Event::Marker { producer: 7, is_commit: false });
-    // The producer goes on, so that its last batch is another one.
+    // Append again so that the producer's last batch changes.
     tested.append(Event::Record { producer: Some(7), key: 2 });
     tested.append(Event::Marker { producer: 7, is_commit: true });
     for run in 0..3 {
@@ -326,7 +326,6 @@ fn aborted_records_are_not_seen_in_memory_either() {
     }
 }
 
-/// How many markers are in the log.
 pub(crate) fn markers(log: &Log) -> usize {
     let (mut offset, mut count) = (0, 0);
     while offset < log.end_offset() {
@@ -339,14 +338,15 @@ pub(crate) fn markers(log: &Log) -> usize {
     count
 }
 
-/// Kafka's `LogCleaner` keeps a marker while any batch of its transaction is there, and `delete.retention.ms` from then on.
+/// Kafka's `LogCleaner` keeps a marker until `delete.retention.ms` after its transaction's last
+/// batch is removed.
 #[test]
-fn markers_go_after_their_records() {
+fn markers_are_removed_after_their_records() {
     for is_commit in [true, false] {
         let mut tested = Tested::new(0, small());
         tested.append(Event::Record { producer: Some(7), key: 1 });
         tested.append(Event::Marker { producer: 7, is_commit });
-        // The producer goes on, so that its last batch is another one.
+        // Append again so that the producer's last batch changes.
         tested.append(Event::Record { producer: Some(7), key: 1 });
         tested.append(Event::Marker { producer: 7, is_commit: true });
         let mut left = Vec::new();
@@ -357,7 +357,7 @@ fn markers_go_after_their_records() {
             assert!(compact(&mut tested.log, now_ms) > 0);
             left.push(markers(&tested.log));
         }
-        // The batch that ends the producer's sequence stays, and with it the second marker.
+        // The producer's last batch is retained, and so is the second marker.
         assert_eq!(left, [2, 2, 2, 1, 1], "{is_commit}");
         let first = std::fs::read(tested.dir.path().join("00000000000000000000.txnindex")).unwrap();
         assert!(
@@ -367,9 +367,9 @@ fn markers_go_after_their_records() {
     }
 }
 
-/// Kafka's own files: `AbortedTxn` has a version, the producer, the first and the last offset, and the last stable offset after it.
+/// Kafka's `AbortedTxn`: version, producer id, first, last and last stable offset.
 #[test]
-fn the_list_of_aborted_transactions_is_kafkas() {
+fn transaction_index_matches_kafka_format() {
     let mut tested = Tested::new(0, small());
     tested.append(Event::Record { producer: Some(7), key: 1 });
     tested.append(Event::Record { producer: Some(8), key: 1 });
@@ -385,16 +385,16 @@ fn the_list_of_aborted_transactions_is_kafkas() {
     assert_eq!(std::fs::read(path).unwrap(), expected);
 }
 
-/// More than wait in memory, and more than are read at once.
+/// Uses more entries than fit in the write buffer or in one read.
 #[test]
-fn any_part_of_a_long_list_is_found() {
+fn finds_any_range_in_large_transaction_index() {
     let mut tested = Tested::new(1, LogConfig::default());
     let mut all = Vec::new();
     for round in 0..700 {
         let producer = round % 7;
         tested.append(Event::Record { producer: Some(producer), key: 1 });
         if round >= 6 {
-            // Each has begun six rounds before.
+            // Each transaction began six rounds earlier.
             let producer = (round + 1) % 7;
             let first = tested.running()[&producer];
             tested.append(Event::Marker { producer, is_commit: false });
@@ -418,9 +418,9 @@ fn any_part_of_a_long_list_is_found() {
     }
 }
 
-/// An unclean election may have committed records truncated, and others appended in their place.
+/// An unclean election can truncate and replace committed records.
 #[test]
-fn a_compacted_segment_that_is_appended_to_again_lists_all_that_is_aborted() {
+fn reactivated_compacted_segment_indexes_all_aborts() {
     let mut tested = Tested::new(0, LogConfig::default());
     for key in 0..4 {
         tested.append(Event::Record { producer: None, key });
@@ -442,10 +442,10 @@ fn a_compacted_segment_that_is_appended_to_again_lists_all_that_is_aborted() {
     assert_eq!(log.aborted_between(0, end).run(false).unwrap().unwrap().len(), 600);
 }
 
-/// A clean stop writes the list of the segment that is appended to later. What is aborted there then is listed when the segment is closed,
-/// and the first flush after that: a process that is killed before leaves the old list.
+/// A clean shutdown writes the active segment's index. Later aborts are written only at the first
+/// flush after it rolls, so a kill before then leaves a stale index.
 #[test]
-fn a_list_from_an_earlier_life_is_not_taken_for_complete() {
+fn stale_transaction_index_is_not_treated_as_complete() {
     let mut tested = Tested::new(0, small());
     let abort = |tested: &mut Tested, producer| {
         tested.append(Event::Record { producer: Some(producer), key: 1 });
@@ -465,9 +465,9 @@ fn a_list_from_an_earlier_life_is_not_taken_for_complete() {
     assert_eq!(committed(&tested.log, 0, 10_000), [(4, value(4))]);
 }
 
-/// A list that is missing is taken for lost, and put together from the batches.
+/// A missing index is treated as lost and rebuilt from the batches.
 #[test]
-fn each_closed_segment_has_a_list_after_a_crash() {
+fn closed_segments_have_transaction_index_after_crash() {
     let mut tested = Tested::new(0, small());
     tested.append(Event::Record { producer: Some(7), key: 1 });
     tested.append(Event::Marker { producer: 7, is_commit: false });
@@ -482,9 +482,8 @@ fn each_closed_segment_has_a_list_after_a_crash() {
     }
 }
 
-/// Logs without transactions have the files that they had.
 #[test]
-fn a_log_without_transactions_has_no_list() {
+fn log_without_transactions_has_no_transaction_index() {
     let mut tested = Tested::new(0, small());
     for _ in 0..100 {
         tested.append(Event::Record { producer: None, key: 1 });

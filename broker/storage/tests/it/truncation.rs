@@ -1,4 +1,4 @@
-//! A follower's log that is cut below its start, and a kill at any moment.
+//! Truncation of a follower's log below its start offset, with a crash at any step.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ fn append(log: &mut Log, batches: i64) {
     }
 }
 
-/// Records 100 to 119 are left by DeleteRecords.
+/// Creates a log in which DeleteRecords has left offsets 100 to 119.
 fn with_deleted_records(dir: &Path) -> (LogDir, Log) {
     let (logs, mut log) = open(dir);
     append(&mut log, BATCHES);
@@ -35,8 +35,8 @@ fn with_deleted_records(dir: &Path) -> (LogDir, Log) {
 }
 
 #[test]
-fn a_log_that_was_cut_below_its_start_keeps_what_came_after() {
-    // Also in the middle of a batch, and of the one that holds the start.
+fn keeps_appends_after_truncation_below_start_offset() {
+    // Includes mid-batch offsets, also in the batch that contains the start offset.
     for offset in [0, 1, 50, 60, 99, 100, 101] {
         let dir = tempfile::tempdir().unwrap();
         let (logs, mut log) = with_deleted_records(dir.path());
@@ -56,7 +56,7 @@ fn a_log_that_was_cut_below_its_start_keeps_what_came_after() {
 }
 
 #[test]
-fn deleted_records_stay_deleted_when_a_log_is_cut_behind_its_start() {
+fn truncation_above_start_offset_keeps_records_deleted() {
     let dir = tempfile::tempdir().unwrap();
     let (logs, mut log) = with_deleted_records(dir.path());
     log.prepare_truncation(115);
@@ -73,7 +73,7 @@ fn deleted_records_stay_deleted_when_a_log_is_cut_behind_its_start() {
 }
 
 #[test]
-fn a_log_that_begins_anew_at_a_smaller_offset_keeps_what_came_after() {
+fn keeps_appends_after_reset_to_lower_offset() {
     let dir = tempfile::tempdir().unwrap();
     let (logs, mut log) = with_deleted_records(dir.path());
     log.prepare_truncation(0);
@@ -86,9 +86,9 @@ fn a_log_that_begins_anew_at_a_smaller_offset_keeps_what_came_after() {
     assert_eq!((log.start_offset(), log.end_offset()), (30, 36));
 }
 
-/// A consumer that reads from a follower is never led past records that are gone as if there had been none.
+/// A consumer fetching from a follower must not silently skip deleted records.
 #[test]
-fn a_log_that_is_about_to_begin_anew_starts_where_it_did() {
+fn pending_reset_keeps_start_offset() {
     let dir = tempfile::tempdir().unwrap();
     let (logs, mut log) = with_deleted_records(dir.path());
     log.prepare_truncation(0);
@@ -98,9 +98,9 @@ fn a_log_that_is_about_to_begin_anew_starts_where_it_did() {
     assert!(matches!(read, Err(ReadError::OutOfRange { offset: 50, start: 100, .. })), "{read:?}");
 }
 
-/// Housekeeping flushes and writes checkpoints when it is time.
+/// Housekeeping may flush and checkpoint at any time.
 #[test]
-fn a_flush_between_the_steps_of_a_cut_does_not_call_durable_what_is_cut_off() {
+fn flush_during_truncation_does_not_mark_truncated_data_durable() {
     for anew in [false, true] {
         let dir = tempfile::tempdir().unwrap();
         let (logs, mut log) = open(dir.path());
@@ -122,9 +122,9 @@ fn a_flush_between_the_steps_of_a_cut_does_not_call_durable_what_is_cut_off() {
     }
 }
 
-/// As housekeeping may do as well.
+/// Housekeeping may also apply retention at any time.
 #[test]
-fn retention_between_the_steps_of_a_cut_does_not_move_the_start_past_what_is_left() {
+fn retention_during_truncation_keeps_start_within_log() {
     let dir = tempfile::tempdir().unwrap();
     let (logs, mut log) = open(dir.path());
     fill(&mut log, 0, 100);
@@ -142,14 +142,14 @@ fn retention_between_the_steps_of_a_cut_does_not_move_the_start_past_what_is_lef
     assert_eq!(offsets(&read_all(&log, 5, 500)), (5..10).collect::<Vec<_>>());
 }
 
-/// The broker stops, or another leader is elected, before the cut is made.
+/// The broker stops or the leader changes before the truncation is applied.
 #[test]
-fn a_cut_that_is_given_up_leaves_the_log_as_it_was() {
+fn abandoned_truncation_leaves_log_unchanged() {
     let ends: [fn(&mut Log); 4] = [
         Log::fail,
         |log| log.begin_epoch(7),
         |log| append(log, 1),
-        // The leader's log starts there, and goes on where this one ends.
+        // The leader's log starts there and continues from this log's end.
         |log| assert_eq!(log.advance_start(60), 100),
     ];
     for end in ends {
@@ -164,9 +164,9 @@ fn a_cut_that_is_given_up_leaves_the_log_as_it_was() {
     }
 }
 
-/// A stop may have been noted as a clean one by then.
+/// A clean shutdown may already have been recorded.
 #[test]
-fn a_log_that_has_ended_is_not_cut() {
+fn closed_log_is_not_truncated() {
     let dir = tempfile::tempdir().unwrap();
     let (logs, mut log) = open(dir.path());
     fill(&mut log, 0, 10);

@@ -11,7 +11,7 @@ use super::{admin, allow, restrict, start, within_a_minute};
 use crate::support::TestBroker;
 
 #[tokio::test]
-async fn filters_select_what_is_described_and_deleted() {
+async fn filters_select_acls_to_describe_and_delete() {
     within_a_minute(async {
         let broker = start().await;
         let admin = admin(broker.port());
@@ -50,7 +50,7 @@ async fn filters_select_what_is_described_and_deleted() {
 }
 
 #[tokio::test]
-async fn a_change_holds_for_open_connections() {
+async fn acl_change_applies_to_open_connections() {
     within_a_minute(async {
         let mut broker = start().await;
         restrict(&mut broker, &[allow(Alter, Cluster, CLUSTER), allow(Write, Topic, "*")]).await;
@@ -85,7 +85,7 @@ async fn without_an_authorizer_there_are_no_acls() {
 }
 
 #[tokio::test]
-async fn an_unknown_authorizer_and_a_super_user_without_a_type_refuse_the_start() {
+async fn startup_rejects_unknown_authorizer_and_untyped_super_user() {
     for (key, value) in [("authorizer.class.name", "com.example.Own"), ("super.users", "admin")] {
         let dir = tempfile::tempdir().unwrap();
         let error =

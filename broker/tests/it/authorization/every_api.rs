@@ -1,4 +1,4 @@
-//! Every API in every version: without a right, with rights on other resources, and with the right.
+//! Tests every API version with no ACLs, ACLs on other resources, and the required ACLs.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -11,7 +11,7 @@ use super::requests::{about_resources, about_the_cluster};
 use super::{allow, restrict, start, within_a_minute};
 use crate::support::{Conn, TestBroker};
 
-/// They refuse nobody: they need no right, or leave out what the client may not see.
+/// APIs that need no permission or that filter their response.
 const NEVER_REFUSED: &[ApiKey] = &[
     ApiKey::ApiVersions,
     ApiKey::DescribeCluster,
@@ -21,7 +21,7 @@ const NEVER_REFUSED: &[ApiKey] = &[
     ApiKey::SaslAuthenticate,
 ];
 
-/// They refuse every anonymous client, whatever its rights.
+/// APIs that reject anonymous clients regardless of ACLs.
 const NEED_A_LOGIN: &[ApiKey] = &[
     ApiKey::CreateDelegationToken,
     ApiKey::RenewDelegationToken,
@@ -36,7 +36,7 @@ const DENIALS: [ErrorCode; 4] = [
     ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
 ];
 
-/// Sends requests that are all denied, or none of which is.
+/// Sends requests and expects either all or none to be denied.
 pub(super) struct Survey {
     conn: Conn,
     is_denied: bool,
@@ -77,7 +77,7 @@ pub(super) async fn topic_id(broker: &TestBroker, name: &str) -> Uuid {
 }
 
 #[tokio::test]
-async fn every_api_refuses_a_client_without_rights() {
+async fn every_api_rejects_unauthorized_client() {
     within_a_minute(async {
         let mut broker = start().await;
         let id = topic_id(&broker, "hidden").await;
@@ -94,7 +94,7 @@ async fn every_api_refuses_a_client_without_rights() {
 }
 
 #[tokio::test]
-async fn rights_hold_for_their_resources_alone() {
+async fn acls_apply_only_to_their_resources() {
     within_a_minute(async {
         let mut broker = start().await;
         let (mine, hidden) = (topic_id(&broker, "mine").await, topic_id(&broker, "hidden").await);
@@ -107,7 +107,7 @@ async fn rights_hold_for_their_resources_alone() {
 }
 
 #[tokio::test]
-async fn rights_on_the_cluster_are_enough_for_its_apis() {
+async fn cluster_acls_authorize_cluster_apis() {
     within_a_minute(async {
         let mut broker = start().await;
         restrict(&mut broker, &[allow(Operation::All, ResourceType::Cluster, CLUSTER)]).await;

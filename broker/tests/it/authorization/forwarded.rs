@@ -1,4 +1,4 @@
-//! A request in an envelope is authorized as its client.
+//! A forwarded request is authorized as the original client.
 
 use broker::{Broker, BrokerConfig};
 use bytes::Bytes;
@@ -14,7 +14,7 @@ use crate::support::{Conn, own_addresses};
 /// `User:alice`, as Kafka writes it.
 const ALICE: &[u8] = b"\0\0\x05User\x06alice\0\0";
 
-/// The error of the topic, and that of its configs.
+/// Returns the error codes for the topic and for its configs.
 async fn create_as_alice(
     conn: &mut Conn,
     name: &'static str,
@@ -40,7 +40,7 @@ async fn create_as_alice(
 }
 
 #[tokio::test]
-async fn a_controller_decides_by_the_principal_and_address_of_the_client() {
+async fn controller_authorizes_original_principal_and_address() {
     within_a_minute(async {
         let (addrs, dir) = (own_addresses(2), tempfile::tempdir().unwrap());
         let mut nodes = Vec::new();

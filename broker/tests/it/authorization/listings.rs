@@ -1,4 +1,4 @@
-//! Requests of which a part is allowed.
+//! Partially authorized requests.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::wire::{self, batch, decode, fetch_request, produce_request};
 
 const DENIED: i16 = ErrorCode::TOPIC_AUTHORIZATION_FAILED.0;
 
-/// Asks again while the coordinator loads, or has not done what is waited for.
+/// Retries until the coordinator has loaded and the condition holds.
 async fn until<R: protocol::Request>(
     conn: &mut Conn,
     request: &R,
@@ -46,7 +46,7 @@ async fn commit_both(broker: &TestBroker, group: &'static str) {
 }
 
 #[tokio::test]
-async fn produce_and_fetch_serve_the_topics_that_are_allowed() {
+async fn produce_and_fetch_serve_only_authorized_topics() {
     within_a_minute(async {
         let mut broker = start().await;
         restrict(&mut broker, &[allow(Read, Topic, "mine"), allow(Write, Topic, "mine")]).await;
@@ -77,7 +77,7 @@ async fn produce_and_fetch_serve_the_topics_that_are_allowed() {
 }
 
 #[tokio::test]
-async fn metadata_shows_and_creates_what_is_allowed() {
+async fn metadata_lists_and_creates_only_authorized_topics() {
     within_a_minute(async {
         let mut broker = start().await;
         let topic_id = topic_id(&broker, "hidden").await;
@@ -112,7 +112,7 @@ async fn metadata_shows_and_creates_what_is_allowed() {
         let shown: Vec<_> = topics.iter().map(|of| (of.name.as_deref(), of.error_code)).collect();
         assert_eq!(shown, [(Some("new1"), 0), (Some("new2"), DENIED), (None, DENIED)]);
 
-        // In version 0 a list from which all is refused must not become one of all topics.
+        // In version 0, a fully denied list must not turn into a request for all topics.
         let request = MetadataRequest {
             topics: Some(vec![MetadataRequestTopic::default()]),
             ..Default::default()
@@ -123,7 +123,7 @@ async fn metadata_shows_and_creates_what_is_allowed() {
 }
 
 #[tokio::test]
-async fn groups_offsets_and_expressions_leave_out_what_may_not_be_described() {
+async fn groups_offsets_and_regexes_omit_unauthorized_resources() {
     within_a_minute(async {
         let mut broker = start().await;
         commit_both(&broker, "mine").await;

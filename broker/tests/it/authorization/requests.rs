@@ -1,4 +1,4 @@
-//! A request of every API. Topic, group and transactional id of each have one name.
+//! Sample requests for every API. Topic, group and transactional id share one name.
 
 use protocol::messages::*;
 use protocol::{Str, Uuid};
@@ -6,7 +6,7 @@ use protocol::{Str, Uuid};
 use super::every_api::Survey;
 use crate::wire::{batch, fetch_request, produce_request};
 
-/// A message with these fields, and defaults for the others. A type in a module is written with a slash.
+/// Builds a message with these fields and defaults for the rest. Module paths use a slash.
 macro_rules! with {
     ($($path:ident)/+ $(, $field:ident: $value:expr)*) => {{
         let mut message = <$($path)::+>::default();
@@ -15,7 +15,7 @@ macro_rules! with {
     }};
 }
 
-/// Lists of one item that has its defaults: partition 0.
+/// Returns a list with one default item, such as partition 0.
 fn one<T: Default>() -> Vec<T> {
     vec![T::default()]
 }
@@ -80,7 +80,7 @@ pub(super) async fn about_the_cluster(to: &mut Survey) {
     to.ask(|_| with!(IncrementalAlterConfigsRequest, resources: vec![with!(incremental_alter_configs_request/AlterConfigsResource, resource_type: 4)])).await;
     to.ask(|_| with!(ElectLeadersRequest, topic_partitions: Some(vec![with!(elect_leaders_request/TopicPartitions, partitions: one())]))).await;
     to.ask(|_| AlterReplicaLogDirsRequest { dirs: vec![with!(alter_replica_log_dirs_request/AlterReplicaLogDir, topics: vec![with!(alter_replica_log_dirs_request/AlterReplicaLogDirTopic, partitions: one())])] }).await;
-    // Earlier versions have no error code: they are refused by an empty response.
+    // Earlier versions have no error code and return an empty response when denied.
     to.ask_in(3..=*<DescribeLogDirsRequest as protocol::Message>::VERSIONS.end(), |_| DescribeLogDirsRequest::default()).await;
     to.ask(|_| with!(UnregisterBrokerRequest, broker_id: 99)).await;
     to.ask(|_| CreateAclsRequest { creations: one() }).await;

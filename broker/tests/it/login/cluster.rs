@@ -1,4 +1,4 @@
-//! Nodes that log in to each other by SCRAM, each as a user of its own.
+//! Inter-node SCRAM authentication with one user per node.
 
 use std::net::SocketAddr;
 
@@ -20,7 +20,7 @@ struct Nodes {
 }
 
 impl Nodes {
-    /// With `--add-scram` for `users`.
+    /// Starts a node with `--add-scram` for `users`.
     async fn start(&self, id: usize, users: &[&str]) -> BrokerHandle {
         let module = "org.apache.kafka.common.security.scram.ScramLoginModule";
         let jaas = format!("{module} required username=node{id} password=pw;");
@@ -43,7 +43,7 @@ impl Nodes {
     }
 }
 
-/// `None` if the connection is closed: so a node that has not caught up refuses.
+/// Returns `None` if the node disconnects, as it does until it has caught up.
 async fn log_in(broker: &BrokerHandle, user: &str) -> Option<Conn> {
     let mut conn = Conn::to(broker.addr()).await;
     assert_eq!(conn.call(1, &handshake("SCRAM-SHA-256")).await.error_code, 0);
@@ -61,7 +61,7 @@ async fn count_users(conn: &mut Conn) -> usize {
     conn.call(0, &DescribeUserScramCredentialsRequest { users: None }).await.results.len()
 }
 
-/// Begins the cluster, removes `admin` while node 2 is away, and stops the others.
+/// Bootstraps the cluster, removes `admin` while node 2 is offline, and stops the others.
 async fn remove_admin(nodes: &Nodes) {
     let start = |id| nodes.start(id, &USERS);
     let [first, second, third] = [start(0).await, start(1).await, start(2).await];
@@ -69,7 +69,7 @@ async fn remove_admin(nodes: &Nodes) {
         broker.ready().await.unwrap();
         let mut conn = log_in(broker, "admin").await.unwrap();
         while count_users(&mut conn).await < USERS.len() {}
-        // Two of the three pass it on.
+        // Two of the three nodes forward the request.
         let token = conn.call(3, &CreateDelegationTokenRequest::default()).await;
         assert_eq!((token.error_code, &*token.principal_name), (0, "admin"));
     }
@@ -85,7 +85,7 @@ async fn remove_admin(nodes: &Nodes) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cluster_with_scram_starts_again_and_a_removed_user_stays_out() {
+async fn scram_cluster_restarts_and_rejects_removed_user() {
     in_time(async {
         let dirs = [(); 3].map(|()| TempDir::new().unwrap());
         let nodes = Nodes { addrs: own_addresses(3), dirs };

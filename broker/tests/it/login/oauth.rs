@@ -1,4 +1,4 @@
-//! OAUTHBEARER with an identity provider whose keys change.
+//! OAUTHBEARER with an identity provider that rotates its keys.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING as ES256, EcdsaKeyPair, Ke
 
 use super::*;
 
-/// A key set of one new key, and a token that this has signed.
+/// Returns a key set with one new key, and a token signed by it.
 fn issue(key_id: &str) -> (String, String) {
     let random = SystemRandom::new();
     let key = EcdsaKeyPair::generate_pkcs8(&ES256, &random).unwrap();
@@ -48,7 +48,7 @@ async fn is_accepted(broker: &BrokerHandle, token: &str) -> bool {
 }
 
 #[tokio::test]
-async fn a_token_with_an_unknown_key_has_the_keys_read_again() {
+async fn unknown_key_id_triggers_key_refresh() {
     in_time(async {
         let ((old_keys, old), (new_keys, new)) = (issue("old"), issue("new"));
         let keys = Arc::new(Mutex::new(old_keys));
@@ -69,7 +69,7 @@ async fn a_token_with_an_unknown_key_has_the_keys_read_again() {
 }
 
 #[tokio::test]
-async fn keys_may_be_in_a_file() {
+async fn reads_keys_from_file() {
     in_time(async {
         let (dir, file) = (TempDir::new().unwrap(), tempfile::NamedTempFile::new().unwrap());
         let (keys, token) = issue("1");

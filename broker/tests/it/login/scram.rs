@@ -1,4 +1,4 @@
-//! SCRAM users, and what is kept of passwords.
+//! SCRAM users and credential storage.
 
 use client::{Client, ClientConfig};
 use protocol::messages::IncrementalAlterConfigsRequest;
@@ -8,7 +8,7 @@ use protocol::messages::incremental_alter_configs_request::{
 
 use super::*;
 
-/// Whether a file below `dir` has this text.
+/// Returns whether any file under `dir` contains `text`.
 pub(super) fn is_stored(dir: &Path, text: &[u8]) -> bool {
     std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).any(|path| {
         let has = |bytes: Vec<u8>| bytes.windows(text.len()).any(|window| window == text);
@@ -25,7 +25,7 @@ async fn is_accepted(broker: &BrokerHandle, user: &str, password: &str) -> bool 
 }
 
 #[tokio::test]
-async fn a_user_is_added_gets_another_password_and_is_removed() {
+async fn creates_updates_and_deletes_user() {
     in_time(async {
         let dir = TempDir::new().unwrap();
         let initial = "SCRAM-SHA-512=[name=admin,password=first-secret]";
@@ -61,7 +61,7 @@ async fn a_user_is_added_gets_another_password_and_is_removed() {
 }
 
 #[tokio::test]
-async fn a_password_is_no_dynamic_config() {
+async fn rejects_password_as_dynamic_config() {
     in_time(async {
         let dir = TempDir::new().unwrap();
         let config = config(dir.path());

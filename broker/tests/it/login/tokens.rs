@@ -36,7 +36,7 @@ fn own() -> CreateDelegationTokenRequest {
 }
 
 #[tokio::test]
-async fn a_token_logs_in_until_it_is_ended() {
+async fn token_authenticates_until_expired() {
     in_time(async {
         let dir = TempDir::new().unwrap();
         let broker = start(dir.path()).await;
@@ -70,7 +70,7 @@ async fn a_token_logs_in_until_it_is_ended() {
 }
 
 #[tokio::test]
-async fn a_token_for_another_needs_a_right_and_an_expired_one_is_removed() {
+async fn token_for_other_owner_needs_acl_and_is_removed_on_expiry() {
     in_time(async {
         let dir = TempDir::new().unwrap();
         let broker = start(dir.path()).await;
@@ -93,7 +93,7 @@ async fn a_token_for_another_needs_a_right_and_an_expired_one_is_removed() {
 }
 
 #[tokio::test]
-async fn versions_without_a_requester_are_answered() {
+async fn serves_versions_without_requester() {
     in_time(async {
         let dir = TempDir::new().unwrap();
         let broker = start(dir.path()).await;

@@ -11,7 +11,7 @@ use super::{call, entry};
 use crate::support::TestBroker;
 
 #[tokio::test]
-async fn the_quotas_of_a_user_are_set_kept_and_removed() {
+async fn sets_persists_and_removes_user_quotas() {
     let mut broker = TestBroker::start(&[]).await;
     let admin = |broker: &TestBroker| {
         Client::new(ClientConfig::new(&format!("127.0.0.1:{}", broker.port()))).admin()
@@ -30,7 +30,7 @@ async fn the_quotas_of_a_user_are_set_kept_and_removed() {
 }
 
 #[tokio::test]
-async fn each_entity_is_answered_by_itself() {
+async fn returns_per_entity_results() {
     let broker = TestBroker::start(&[]).await;
     let entries = vec![
         entry(&[("group", None)], "producer_byte_rate", Some(1.0)),

@@ -9,7 +9,7 @@ use crate::cluster_protocol::{connect, http};
 use crate::three::Cluster;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn clients_are_paused_where_they_are_connected_and_nodes_never() {
+async fn throttles_clients_at_connected_broker_and_exempts_nodes() {
     let cluster = Cluster::start(3).await;
     create(&cluster.client(), "t", 3).await;
     in_sync(&cluster.client(), "t").await;
@@ -30,7 +30,7 @@ async fn clients_are_paused_where_they_are_connected_and_nodes_never() {
             call_on(&mut connect(&cluster, id).await, &all, 1).await.entries != Some(Vec::new())
         })
         .await;
-        // Two of the three pass it on, and the link that they use stays free for the next.
+        // Two of the three nodes forward the request. The forwarding connection must not be muted.
         for round in 0..2 {
             let request = super::mutations::create(&[&format!("t-{id}-{round}")]);
             let created = call_on(&mut connect(&cluster, id).await, &request, 5).await;
@@ -58,7 +58,7 @@ fn expected(produced: u32) -> [String; 2] {
     [r#"{api="CreateTopics"} 2"#.to_owned(), format!(r#"{{api="Produce"}} {produced}"#)]
 }
 
-/// The counts of throttled requests, without those that set and read the quotas.
+/// Returns the throttled request counts, excluding the quota APIs.
 async fn throttled(cluster: &Cluster, id: usize) -> Vec<String> {
     let admin = cluster.brokers[id].as_ref().unwrap().admin_addr().unwrap();
     let (_, text) = tokio::time::timeout(SOON, http(admin, "GET", "/metrics")).await.unwrap();

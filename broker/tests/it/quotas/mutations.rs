@@ -23,7 +23,7 @@ pub(super) fn create(names: &[&str]) -> CreateTopicsRequest {
 }
 
 #[tokio::test]
-async fn new_versions_are_refused_and_old_ones_delayed() {
+async fn rejects_new_versions_and_delays_old_versions() {
     let broker = TestBroker::start(&WINDOWS).await;
     set(&broker, ANONYMOUS, "controller_mutation_rate", RATE).await;
     let created = call(&broker, &create(&["not valid", "a", "b"]), 6).await;

@@ -1,4 +1,4 @@
-//! Who is exempt as a node.
+//! Quota exemption for cluster nodes.
 
 use protocol::frame;
 use protocol::messages::create_acls_request::AclCreation;
@@ -9,7 +9,7 @@ use tokio::net::TcpStream;
 use super::{ANONYMOUS, SOON, WINDOWS, call, set};
 use crate::support::TestBroker;
 
-/// The throttle time of a request with a node's client id.
+/// Returns the throttle time of a request with a node's client id.
 async fn throttle_time_as_node(broker: &TestBroker) -> i32 {
     let mut stream = TcpStream::connect(("127.0.0.1", broker.port())).await.unwrap();
     let request = frame::encode_request(1, Some("broker-7"), 12, &MetadataRequest::default());
@@ -29,7 +29,7 @@ async fn the_client_id_of_a_node_exempts_only_with_cluster_action() {
     set(&broker, ANONYMOUS, "request_percentage", Some(1e-15)).await;
     assert_eq!(tokio::time::timeout(SOON, throttle_time_as_node(&broker)).await, Ok(0));
 
-    // The cluster gets an ACL, which allows everything to somebody else.
+    // Add an ACL that grants everything to another principal.
     let acl = AclCreation {
         resource_type: 4,
         resource_name: "kafka-cluster".into(),

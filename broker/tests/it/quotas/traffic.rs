@@ -1,4 +1,4 @@
-//! Bytes, time and connections.
+//! Byte rate, request time and connection quotas.
 
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
@@ -10,7 +10,7 @@ use tokio::net::TcpStream;
 use super::{ANONYMOUS, SOON, WINDOWS, call, call_on, set};
 use crate::support::TestBroker;
 
-/// A quota of one byte a second lets one such request through.
+/// Builds a request that a quota of one byte per second admits once.
 pub(super) fn produce(acks: i16) -> ProduceRequest {
     let mut batch = BatchBuilder::new(Compression::None);
     batch.append(0, None, Some(&[0; 3000]), &[]).unwrap();
@@ -69,14 +69,14 @@ async fn a_throttled_fetch_gets_no_records_and_is_not_counted() {
         let throttled = call(&broker, &fetch(1), 12).await;
         assert!(throttled.throttle_time_ms > 0 && throttled.responses.is_empty());
     }
-    // Enough for two batches, but not if those that were refused had been counted.
+    // Enough for two batches, unless the throttled fetches were counted.
     set(&broker, ANONYMOUS, "consumer_byte_rate", Some(2.0)).await;
     let second = call(&broker, &fetch(1), 12).await;
     assert!(second.throttle_time_ms == 0 && bytes(&second) > 3000);
 }
 
 #[tokio::test]
-async fn time_above_the_quota_throttles_any_request_for_a_window_at_most() {
+async fn request_quota_throttles_for_at_most_one_window() {
     let broker = start().await;
     call(&broker, &produce(-1), 9).await;
     set(&broker, ANONYMOUS, "request_percentage", Some(1e-15)).await;

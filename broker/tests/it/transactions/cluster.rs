@@ -1,4 +1,4 @@
-//! A transaction over partitions of three brokers, one of which is killed while it coordinates.
+//! A transaction across three brokers whose coordinator is killed.
 
 use std::time::Duration;
 
@@ -12,15 +12,15 @@ use super::*;
 use crate::offsets_topic::create;
 use crate::three::Cluster;
 
-/// Nothing here takes so long, unless it hangs.
+/// Timeout that only a hung test reaches.
 const PATIENCE: Duration = Duration::from_secs(120);
 const TOPICS: [&str; 3] = ["t0", "t1", "t2"];
 const READ_COMMITTED: i8 = 1;
 
-/// The brokers of a cluster, as a client finds them.
+/// A client's view of the cluster.
 struct Brokers {
     cluster: Cluster,
-    /// One that is not killed.
+    /// A broker that stays alive.
     asked: usize,
 }
 
@@ -33,7 +33,7 @@ impl Brokers {
         Conn::to(self.cluster.addrs[self.asked]).await
     }
 
-    /// Who coordinates transactional id `a`.
+    /// Returns the coordinator of transactional id `a`.
     async fn coordinator(&self) -> usize {
         let request = FindCoordinatorRequest { key: "a".into(), key_type: 1, ..Default::default() };
         loop {
@@ -45,7 +45,7 @@ impl Brokers {
         }
     }
 
-    /// A connection to the leader of the only partition of a topic.
+    /// Connects to the leader of a single-partition topic.
     async fn leader(&self, topic: &str) -> Conn {
         let topic = MetadataRequestTopic { name: Some(Str::copy(topic)), ..Default::default() };
         let request = MetadataRequest { topics: Some(vec![topic]), ..Default::default() };
@@ -59,7 +59,7 @@ impl Brokers {
         }
     }
 
-    /// Produces a record of a transaction to each topic, which takes part by that (KIP-890).
+    /// Produces a transactional record to each topic, implicitly adding it (KIP-890).
     async fn produce(&self, producer: Producer) {
         for topic in TOPICS {
             while self.produce_to(topic, producer).await != ErrorCode::NONE {
@@ -90,7 +90,7 @@ impl Brokers {
         code
     }
 
-    /// Up to where consumers of committed records read.
+    /// Returns the last stable offset.
     async fn stable(&self, topic: &str) -> i64 {
         let partition = ListOffsetsPartition { timestamp: -1, ..Default::default() };
         let of = ListOffsetsTopic { name: Str::copy(topic), partitions: vec![partition] };
@@ -112,7 +112,7 @@ impl Brokers {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_transaction_ends_everywhere_though_its_coordinator_is_killed() {
+async fn transaction_completes_after_coordinator_is_killed() {
     tokio::time::timeout(PATIENCE, ends_everywhere()).await.expect("it does not end");
 }
 
@@ -147,9 +147,9 @@ async fn ends_everywhere() {
     brokers.cluster.end().await;
 }
 
-/// Whoever asks has no coordinator to look for.
+/// The producer has no coordinator to rediscover.
 #[tokio::test(flavor = "multi_thread")]
-async fn producers_ask_again_for_an_id_while_there_is_no_controller() {
+async fn init_producer_id_is_retriable_without_controller() {
     let mut cluster = Cluster::start(3).await;
     for broker in [1, 2] {
         cluster.kill(broker).await;

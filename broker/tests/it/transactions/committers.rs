@@ -1,4 +1,4 @@
-//! Who may commit the offsets of a group within a transaction.
+//! Validation of transactional offset commits.
 
 use protocol::messages::TxnOffsetCommitRequest;
 
@@ -8,12 +8,12 @@ use crate::consumer_groups::Member;
 use crate::groups::{find as find_group, join_alone};
 
 #[tokio::test]
-async fn who_may_not_commit_gets_the_reason() {
+async fn rejects_invalid_committer_with_specific_error() {
     let (broker, mut conn) = start(&[]).await;
     find_group(&broker, "g").await;
     let producer = init(&mut conn, "a").await;
     let good = commit_request(("a", producer), 0, 1);
-    // Nobody has added the group to the transaction.
+    // The group has not been added to the transaction.
     assert_eq!(commit(&mut conn, &good, 4).await, ErrorCode::TRANSACTION_ABORTABLE);
     assert_eq!(commit(&mut conn, &good, 3).await, ErrorCode::INVALID_TXN_STATE);
     let table = [
@@ -39,16 +39,16 @@ async fn who_may_not_commit_gets_the_reason() {
     for (request, want) in table {
         assert_eq!(commit(&mut conn, &request, 5).await, want, "{request:?}");
     }
-    // Another one has the transactional id now, and the transaction is aborted.
+    // Another producer takes the transactional id, which aborts the transaction.
     init(&mut conn, "a").await;
     assert_eq!(commit(&mut conn, &good, 5).await, ErrorCode::INVALID_PRODUCER_EPOCH);
     assert_eq!(fetch_stable(&mut conn).await, -1);
 }
 
-/// A member of a group as it says who it is, and the answer to its offsets.
+/// Member id, generation and expected error code.
 type Case<'a> = (&'a str, i32, ErrorCode);
 
-/// Commits in one transaction after the other, because an old producer gives up with the first refusal.
+/// Uses one transaction per case, because old producers give up after the first error.
 async fn ensure(conn: &mut Conn, cases: &[Case<'_>]) {
     for (member_id, generation_id, want) in cases {
         let producer = init(conn, "a").await;
@@ -65,9 +65,9 @@ async fn ensure(conn: &mut Conn, cases: &[Case<'_>]) {
     }
 }
 
-/// KIP-447: of two consumers that believe to own a partition, the one that was replaced commits nothing.
+/// KIP-447: a zombie consumer cannot commit offsets.
 #[tokio::test]
-async fn a_member_that_was_replaced_commits_nothing() {
+async fn rejects_commit_from_replaced_member() {
     let (broker, mut conn) = start(&[]).await;
     let mut group = find_group(&broker, "g").await;
     let joined = join_alone(&mut group, "g", &["t"]).await;
@@ -77,15 +77,15 @@ async fn a_member_that_was_replaced_commits_nothing() {
         (id, generation + 1, ErrorCode::ILLEGAL_GENERATION),
         ("stranger", generation, ErrorCode::UNKNOWN_MEMBER_ID),
         (id, generation, ErrorCode::NONE),
-        // A producer that knows the group's name alone, as before version 3.
+        // A producer that sends only the group id, as before version 3.
         ("", -1, ErrorCode::NONE),
     ];
     ensure(&mut conn, &cases).await;
 }
 
-/// KIP-848. Producers do not know of members' epochs.
+/// KIP-848. Producers are unaware of member epochs.
 #[tokio::test]
-async fn a_member_of_another_epoch_commits_nothing() {
+async fn rejects_commit_with_wrong_member_epoch() {
     let (broker, mut conn) = start(&[]).await;
     find_group(&broker, "g").await;
     let member = Member::join(&broker, "m", &["t"]).await;

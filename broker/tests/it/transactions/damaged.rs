@@ -44,9 +44,9 @@ async fn mark(conn: &mut Conn) -> ErrorCode {
     ErrorCode(response.markers[0].topics[0].partitions[0].error_code)
 }
 
-/// Coordinators send them again and again.
+/// Coordinators retry markers indefinitely.
 #[tokio::test]
-async fn a_log_of_offsets_does_not_grow_while_it_cannot_be_read() {
+async fn unreadable_offsets_log_does_not_grow() {
     let dir = tempfile::tempdir().unwrap();
     let (broker, mut conn) = start(dir.path()).await;
     conn.create(TOPIC, &[]).await;

@@ -4,7 +4,7 @@ use protocol::messages::{ListTransactionsRequest, UpdateFeaturesRequest};
 use super::*;
 
 #[tokio::test]
-async fn every_version_gives_a_transactional_id_to_the_last_that_asks() {
+async fn every_version_assigns_transactional_id_to_latest_producer() {
     let (_broker, mut conn) = start(&[]).await;
     let first = init(&mut conn, "a").await;
     for version in 0..=6 {
@@ -17,7 +17,7 @@ async fn every_version_gives_a_transactional_id_to_the_last_that_asks() {
 
 /// KIP-360.
 #[tokio::test]
-async fn a_producer_goes_on_after_an_error_unless_it_is_fenced() {
+async fn producer_recovers_from_error_unless_fenced() {
     let (_broker, mut conn) = start(&[]).await;
     let first = init(&mut conn, "a").await;
     let next = init_as(&mut conn, &init_request("a", first)).await;
@@ -95,7 +95,7 @@ async fn ids_are_listed_by_state_producer_duration_and_pattern() {
     assert_eq!(answer.unknown_state_filters, ["Wild"]);
 }
 
-/// A client goes on for a while in the versions that it has learned when it connected.
+/// A client keeps using the API versions negotiated when it connected.
 #[tokio::test]
 async fn transactions_end_in_each_version_after_the_level_is_lowered() {
     let (_broker, mut conn) = start(&[]).await;

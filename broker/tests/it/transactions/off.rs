@@ -1,4 +1,4 @@
-//! Transactions are turned off, so that an earlier version can be started.
+//! Disabling transactions before a downgrade.
 
 use protocol::messages::UpdateFeaturesRequest;
 use protocol::messages::update_features_request::FeatureUpdateKey;
@@ -9,7 +9,7 @@ const UPGRADE: i8 = 1;
 const SAFE_DOWNGRADE: i8 = 2;
 const UNSAFE_DOWNGRADE: i8 = 3;
 
-/// Sets the level of `transaction.version`; why not, where it is refused.
+/// Sets the level of `transaction.version`. Returns the message if it is rejected.
 async fn set_level(conn: &mut Conn, level: i16, kind: i8) -> Result<(), String> {
     let update = FeatureUpdateKey {
         feature: "transaction.version".into(),
@@ -28,9 +28,9 @@ async fn set_level(conn: &mut Conn, level: i16, kind: i8) -> Result<(), String> 
     }
 }
 
-/// An earlier version would take it for committed, and so it would what is aborted later.
+/// An earlier version would treat open transactions, even if aborted later, as committed.
 #[tokio::test]
-async fn it_takes_an_unsafe_downgrade_when_no_transaction_is_open() {
+async fn disabling_requires_unsafe_downgrade_and_no_open_transaction() {
     let (broker, mut conn) = start(&[]).await;
     let producer = init(&mut conn, "a").await;
     assert_eq!(add(&mut conn, ("a", producer), &[0], false, 3).await, [ErrorCode::NONE]);
@@ -53,7 +53,7 @@ async fn it_takes_an_unsafe_downgrade_when_no_transaction_is_open() {
 }
 
 #[tokio::test]
-async fn they_are_turned_off_safely_where_nobody_has_used_them() {
+async fn safe_downgrade_succeeds_if_transactions_were_never_used() {
     let broker = TestBroker::start(&[]).await;
     let mut conn = broker.connect().await;
     assert_eq!(set_level(&mut conn, 0, SAFE_DOWNGRADE).await, Ok(()));

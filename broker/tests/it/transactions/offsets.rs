@@ -1,4 +1,4 @@
-//! Offsets that are committed within transactions count when these are committed.
+//! Transactional offset commits take effect when the transaction commits.
 
 use protocol::messages::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
@@ -14,9 +14,9 @@ use protocol::messages::{
 use super::*;
 use crate::groups::find as find_group;
 
-/// Nothing here takes so long, unless it never happens.
+/// Timeout that only a failing test reaches.
 const PATIENCE: std::time::Duration = std::time::Duration::from_secs(30);
-/// The first version that needs no AddOffsetsToTxn before.
+/// First version that does not require AddOffsetsToTxn.
 const ADDS_FROM: i16 = 5;
 
 pub(super) fn commit_request(
@@ -40,7 +40,7 @@ pub(super) fn commit_request(
     }
 }
 
-/// Commits an offset of group `g`; asks again while the answer says so.
+/// Commits an offset for group `g` and retries on retriable errors.
 pub(super) async fn commit(
     conn: &mut Conn,
     request: &TxnOffsetCommitRequest,
@@ -69,7 +69,7 @@ async fn add_offsets(conn: &mut Conn, (id, producer): (&str, Producer)) {
     }
 }
 
-/// What group `g` has committed for partition 0 of `t`. Asks again while the group is being loaded.
+/// Returns group `g`'s offset for partition 0 of `t`. Retries while the group loads.
 async fn fetch(conn: &mut Conn, require_stable: bool, version: i16) -> Result<i64, ErrorCode> {
     loop {
         match fetch_once(conn, require_stable, version).await {
@@ -106,7 +106,7 @@ async fn fetch_once(conn: &mut Conn, require_stable: bool, version: i16) -> Resu
     ErrorCode(partition.error_code).ok().map(|()| partition.committed_offset)
 }
 
-/// Asks until the transactions have ended, as consumers do.
+/// Retries until pending transactions have ended, as consumers do.
 pub(super) async fn fetch_stable(conn: &mut Conn) -> i64 {
     loop {
         match fetch(conn, true, 9).await {
@@ -118,7 +118,7 @@ pub(super) async fn fetch_stable(conn: &mut Conn) -> i64 {
 }
 
 #[tokio::test]
-async fn every_version_commits_offsets_that_count_with_their_transaction() {
+async fn every_version_commits_offsets_with_transaction() {
     let (_broker, mut conn) = start(&[]).await;
     let mut known = -1;
     for version in 0..=5 {
@@ -143,7 +143,7 @@ async fn every_version_commits_offsets_that_count_with_their_transaction() {
 }
 
 #[tokio::test]
-async fn offsets_of_a_transaction_are_found_again_after_a_restart() {
+async fn transactional_offsets_survive_restart() {
     for restarts_before_the_end in [true, false] {
         let (mut broker, mut conn) = start(&[]).await;
         find_group(&broker, "g").await;
@@ -165,9 +165,9 @@ async fn offsets_of_a_transaction_are_found_again_after_a_restart() {
     }
 }
 
-/// `kafka-transactions abort` that is interrupted.
+/// Simulates an interrupted `kafka-transactions abort`.
 #[tokio::test]
-async fn groups_learn_of_an_end_whose_sender_has_gone() {
+async fn groups_apply_marker_after_sender_disconnects() {
     let (broker, mut conn) = start(&[("offsets.topic.num.partitions", "1")]).await;
     find_group(&broker, "g").await;
     for round in 0..20 {

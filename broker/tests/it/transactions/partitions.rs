@@ -21,9 +21,9 @@ async fn every_version_adds_partitions() {
     }
 }
 
-/// KIP-890: leaders ask before they take the first records of a transaction.
+/// KIP-890: leaders verify a transaction before appending its first records.
 #[tokio::test]
-async fn leaders_are_told_which_partitions_take_part() {
+async fn verifies_partitions_for_leaders() {
     let (_broker, mut conn) = start(&[]).await;
     let producer = init(&mut conn, "a").await;
     let not_added = ErrorCode::TRANSACTION_ABORTABLE;
@@ -38,7 +38,7 @@ async fn leaders_are_told_which_partitions_take_part() {
 }
 
 #[tokio::test]
-async fn offsets_take_part_by_the_partition_of_their_group() {
+async fn add_offsets_adds_the_groups_partition() {
     let (_broker, mut conn) = start(&[]).await;
     for version in 0..=4 {
         let (producer_id, producer_epoch) = init(&mut conn, "a").await;

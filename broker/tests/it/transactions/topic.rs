@@ -1,4 +1,4 @@
-//! The topic of transactional ids is made as its configs say.
+//! Creation and configuration of the transaction state topic.
 
 use protocol::messages::describe_configs_request::DescribeConfigsResource;
 use protocol::messages::incremental_alter_configs_request::{
@@ -12,7 +12,7 @@ use crate::cluster_protocol::{ask, connect};
 use crate::three::Cluster;
 
 const TOPIC: &str = "__transaction_state";
-/// Of a resource in DescribeConfigs.
+/// Resource type in DescribeConfigs.
 const OF_TOPIC: i8 = 2;
 const OF_BROKER: i8 = 4;
 
@@ -32,7 +32,7 @@ async fn configs(conn: &mut Conn, names: &[&str]) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn it_is_made_as_the_configs_say() {
+async fn topic_is_created_with_configured_settings() {
     let names = [
         "cleanup.policy",
         "segment.bytes",
@@ -40,7 +40,7 @@ async fn it_is_made_as_the_configs_say() {
         "unclean.leader.election.enable",
     ];
     let (_broker, mut conn) = start(&[]).await;
-    // One broker is enough where nobody has asked for more. With more replicas two must have what is acknowledged.
+    // By default one broker suffices. With more replicas, the minimum ISR is two.
     let want = ["compact", "104857600", "2", "false"];
     assert_eq!(configs(&mut conn, &names).await, want);
     let topic = MetadataRequestTopic { name: Some(TOPIC.into()), ..Default::default() };
@@ -56,7 +56,7 @@ async fn it_is_made_as_the_configs_say() {
 }
 
 #[tokio::test]
-async fn it_is_not_made_with_fewer_replicas_than_were_asked_for() {
+async fn topic_is_not_created_below_configured_replication_factor() {
     let broker = TestBroker::start(&[("transaction.state.log.replication.factor", "3")]).await;
     let request = FindCoordinatorRequest { key: "a".into(), key_type: 1, ..Default::default() };
     let refused = broker.connect().await.call(&request, 3).await;
@@ -65,7 +65,7 @@ async fn it_is_not_made_with_fewer_replicas_than_were_asked_for() {
     assert!(why.contains("transaction.state.log.replication.factor"), "{why}");
 }
 
-/// Gives each partition so many replicas; the refusal, if it is one.
+/// Sets the replication factor. Returns the message if it is rejected.
 async fn resize(cluster: &Cluster, replicas: usize) -> Result<(), String> {
     let path = format!("/safety/resize?topic={TOPIC}&replicas={replicas}");
     for _ in 0..30_000 {
@@ -81,7 +81,7 @@ async fn resize(cluster: &Cluster, replicas: usize) -> Result<(), String> {
     panic!("the replicas do not become {replicas}");
 }
 
-/// What all brokers have learnt in the end.
+/// Waits until all brokers report the expected minimum ISR.
 async fn has_minimum(cluster: &Cluster, expected: &str) {
     let mut conn = connect(cluster, 0).await;
     while configs(&mut conn, &["min.insync.replicas"]).await != [expected] {
@@ -90,7 +90,7 @@ async fn has_minimum(cluster: &Cluster, expected: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn its_minimum_goes_with_its_replicas() {
+async fn min_isr_follows_replication_factor() {
     let cluster = Cluster::start(3).await;
     let mut conn = connect(&cluster, 0).await;
     let request = FindCoordinatorRequest { key: "a".into(), key_type: 1, ..Default::default() };

@@ -5,9 +5,10 @@
 //!  Coordinator  ──▶  Output: append, answer, send markers, get a producer id, wake
 //! ```
 //!
-//! Whoever owns it carries out the [`Output`]s of one call in their order and before the next call, so that its records are in the
-//! log in the order of its decisions. A write has two ends: [`Coordinator::appended`], at once, and [`Coordinator::committed`], which
-//! may come late or never. [`Coordinator::timed_out`] only says that the time of whoever waits is up.
+//! The owner must execute each call's [`Output`]s in order before the next call, so that log order
+//! matches decision order. A write completes in two steps: [`Coordinator::appended`] immediately,
+//! and [`Coordinator::committed`] later or never. [`Coordinator::timed_out`] only expires the
+//! waiting request.
 
 mod requests;
 mod timer;
@@ -26,25 +27,25 @@ use writes::{Change, Sending};
 pub use requests::{End, unknown_states};
 pub use writes::{Markers, Write, WriteId};
 
-/// Transactional ids that one partition may hold: bounds what an endless stream of invented ones costs. Past it new ones are refused, until
-/// the longest silent have made room.
+/// Maximum transactional ids per partition, which bounds memory use. New ids are rejected until the
+/// least recently used are evicted.
 const MAX_IDS: usize = 200_000;
 
-/// The transactional ids of one partition; `W` is how its owner answers a request.
+/// Transaction coordinator of one partition. `W` is the owner's response handle.
 #[derive(Debug)]
 pub struct Coordinator<W> {
-    /// Of the leadership. Partitions refuse the markers of an earlier one.
+    /// Coordinator epoch. Partitions reject markers from older epochs.
     epoch: i32,
     /// The finalized level of `transaction.version`.
     cluster: TransactionVersion,
     settings: Settings,
     ids: HashMap<Str, Held<W>>,
     last_number: u64,
-    /// The transactional ids that a write changes, until it is committed.
+    /// Transactional ids changed by each uncommitted write.
     writes: HashMap<WriteId, Vec<Str>>,
     /// Writes with the offset of their last record, in the order of the log.
     uncommitted: VecDeque<(i64, WriteId)>,
-    /// Who needs a producer id.
+    /// Operations waiting for a producer id.
     asked: HashMap<u64, Asked<W>>,
     timer: Timer,
 }
@@ -62,29 +63,31 @@ pub struct Settings {
     pub expiration_interval_ms: u64,
 }
 
-/// What is to be done for a [`Coordinator`].
+/// An action that the owner of a [`Coordinator`] must perform.
 #[derive(Debug)]
 pub enum Output<W> {
-    /// Append these records to the partition as one batch, and report that to [`Coordinator::appended`].
+    /// Append these records to the partition as one batch, and report that to
+    /// [`Coordinator::appended`].
     Append(Write),
-    /// Answer a request.
+    /// Respond to a request.
     Answer(W, Answer),
-    /// Send these markers to the leaders of their partitions, and report each answer to [`Coordinator::marked`].
+    /// Send these markers to the partition leaders and report each response to
+    /// [`Coordinator::marked`].
     Mark(Markers),
-    /// Get a producer id that nobody else has, and give it to [`Coordinator::producer_id`] with this number.
+    /// Allocate a unique producer id and pass it to [`Coordinator::producer_id`] with this number.
     NewProducerId(u64),
     /// Call [`Coordinator::wake`] at this time of the monotonic clock.
     WakeAt(u64),
 }
 
-/// The answer to a request.
+/// Response to a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Answer {
-    /// To InitProducerId.
+    /// Result of InitProducerId.
     Initialized(Result<Producer, ErrorCode>),
-    /// To AddPartitionsToTxn and AddOffsetsToTxn: the same for all partitions.
+    /// Result of AddPartitionsToTxn or AddOffsetsToTxn, for all partitions.
     Added(Result<(), ErrorCode>),
-    /// To EndTxn. By version 2, with the producer to go on with.
+    /// Result of EndTxn. Transaction version 2 includes the next producer id and epoch.
     Ended(Result<Option<Producer>, ErrorCode>),
 }
 
@@ -98,16 +101,16 @@ impl Answer {
     }
 }
 
-/// A transactional id.
+/// In-memory state of a transactional id.
 #[derive(Debug)]
 struct Held<W> {
-    /// As its last committed record says; `None` when its first is not committed yet.
+    /// Last committed state. `None` until the first record is committed.
     committed: Option<Transaction>,
-    /// What comes next.
+    /// Pending transition.
     change: Option<Change<W>>,
-    /// Its markers, while a transaction ends.
+    /// Marker delivery state while a transaction is ending.
     sending: Option<Sending>,
-    /// When the open transaction is aborted, by the monotonic clock.
+    /// Monotonic time at which the open transaction times out.
     deadline_ms: Option<u64>,
 }
 
@@ -116,14 +119,14 @@ impl<W> Held<W> {
         Self { committed, change: None, sending: None, deadline_ms: None }
     }
 
-    /// Its transaction, if nothing is being written.
+    /// Returns the transaction unless a write is pending.
     fn unchanging(&self) -> Option<&Transaction> {
         self.committed.as_ref().filter(|_| self.change.is_none())
     }
 }
 
 impl<W> Coordinator<W> {
-    /// Goes on with what was read back from the partition, under the leadership of this epoch and the finalized level of
+    /// Creates a coordinator from the replayed partition, the leader epoch and the finalized
     /// `transaction.version`.
     pub fn new(
         replay: Replay,
@@ -153,12 +156,12 @@ impl<W> Coordinator<W> {
         (new, out)
     }
 
-    /// Another level of `transaction.version` is finalized.
+    /// Updates the finalized level of `transaction.version`.
     pub fn finalize(&mut self, cluster: TransactionVersion) {
         self.cluster = cluster;
     }
 
-    /// Another broker leads the partition, or this one leads it anew: everybody who waits is sent there.
+    /// Resigns after a leader or epoch change, redirecting pending requests to the new coordinator.
     pub fn resign(self) -> Vec<Output<W>> {
         let error = ErrorCode::NOT_COORDINATOR;
         let waiting = self.ids.into_values().filter_map(|held| held.change?.waiting);
@@ -166,13 +169,13 @@ impl<W> Coordinator<W> {
         waiting.chain(self.asked.into_values().filter_map(|asked| asked.refuse(error))).collect()
     }
 
-    /// The transaction of an id that can be changed now.
+    /// Returns the id's transaction if it can accept a transition.
     fn changeable(&self, id: &str) -> Result<&Transaction, ErrorCode> {
         let held = self.ids.get(id).ok_or(ErrorCode::INVALID_PRODUCER_ID_MAPPING)?;
         held.unchanging().ok_or(ErrorCode::CONCURRENT_TRANSACTIONS)
     }
 
-    /// Some of the ids, in order.
+    /// Returns the matching ids, sorted.
     fn ids_where(&self, is_meant: impl Fn(&Held<W>) -> bool) -> Vec<Str> {
         let meant = self.ids.iter().filter(|(_, held)| is_meant(held));
         let mut ids: Vec<Str> = meant.map(|(id, _)| id.clone()).collect();

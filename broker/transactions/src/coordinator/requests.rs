@@ -1,8 +1,8 @@
-//! What producers ask of a [`Coordinator`].
+//! Producer requests handled by a [`Coordinator`].
 //!
-//! Producer ids, which come from outside a [`Coordinator`].
+//! Producer id allocation, which a [`Coordinator`] delegates to its owner.
 //!
-//! What a [`Coordinator`] shows of its transactions.
+//! Read-only queries of a [`Coordinator`].
 
 use protocol::messages::{
     ListTransactionsRequest, describe_transactions_response as described,
@@ -17,26 +17,26 @@ use crate::transaction::{
 };
 use crate::{Now, TransactionVersion};
 
-/// What EndTxn asks for.
+/// Parameters of EndTxn.
 #[derive(Debug, Clone, Copy)]
 pub struct End {
     pub producer: Producer,
     pub commit: bool,
-    /// What the client works by.
+    /// The client's transaction version.
     pub version: TransactionVersion,
 }
 
-/// What goes on when there is a producer id.
+/// An operation waiting for a producer id.
 #[derive(Debug)]
 pub(super) enum Asked<W> {
     Initialize(Str, Initialize, W),
     End(Str, End, W),
-    /// A transaction is open for too long.
+    /// Abort of a timed-out transaction.
     Abort(Str),
 }
 
 impl<W> Asked<W> {
-    /// There is none.
+    /// Fails the operation because no producer id is available.
     pub(super) fn refuse(self, error: ErrorCode) -> Option<Output<W>> {
         match self {
             Self::Initialize(.., who) => Some(Output::Answer(who, Answer::Initialized(Err(error)))),
@@ -46,10 +46,10 @@ impl<W> Asked<W> {
     }
 }
 
-/// States that Kafka knows and that no transaction is seen in.
+/// Valid Kafka states that are never observable.
 const TRANSIENT_STATES: [&str; 2] = ["Dead", "PrepareEpochFence"];
 
-/// Those of a filter's states that Kafka does not know.
+/// Returns the states in `filters` that Kafka does not define.
 pub fn unknown_states(filters: &[Str]) -> Vec<Str> {
     let is_known = |name: &Str| {
         TRANSIENT_STATES.contains(&name.as_str())
@@ -59,7 +59,7 @@ pub fn unknown_states(filters: &[Str]) -> Vec<Str> {
 }
 
 impl<W> Coordinator<W> {
-    /// A producer wants the transactional id.
+    /// Handles InitProducerId for a transactional id.
     pub fn init_producer_id(
         &mut self,
         transactional_id: &Str,
@@ -106,7 +106,7 @@ impl<W> Coordinator<W> {
             Ok(next) => {
                 let answer = match next.state {
                     State::Empty => Ok(next.producer),
-                    // It is aborted first.
+                    // The open transaction must be aborted first.
                     _ => Err(ErrorCode::CONCURRENT_TRANSACTIONS),
                 };
                 self.change(id, next, Some((who, Answer::Initialized(answer))), now, out);
@@ -120,10 +120,11 @@ impl<W> Coordinator<W> {
         }
     }
 
-    /// Partitions take part in the transaction from now on, which begins with the first. Offsets of a consumer group do so by its
-    /// partition of `__consumer_offsets`.
+    /// Adds partitions to the transaction, starting it if necessary. Group offsets are added as the
+    /// group's `__consumer_offsets` partition.
     ///
-    /// When transactions are off, none begins or grows: it could have records in partitions whose next leader does not know transactions.
+    /// While transactions are disabled, none may start or grow, because a partition's next leader
+    /// may not support them.
     pub fn add_partitions(
         &mut self,
         transactional_id: &Str,
@@ -155,8 +156,8 @@ impl<W> Coordinator<W> {
         out
     }
 
-    /// Whether partitions take part in the open transaction of a producer; one code each. Their leaders ask that before they take its
-    /// records.
+    /// Checks that each partition is in the producer's open transaction. Leaders request this
+    /// before appending its records.
     pub fn verify_partitions(
         &self,
         transactional_id: &Str,
@@ -173,7 +174,8 @@ impl<W> Coordinator<W> {
         verified.unwrap_or_else(|error| vec![error; partitions.len()])
     }
 
-    /// A producer commits or aborts its transaction, by the version that it knows: another level may have been finalized since.
+    /// Commits or aborts a transaction using the client's transaction version, which may differ
+    /// from the finalized one.
     pub fn end(&mut self, transactional_id: &Str, end: End, who: W, now: Now) -> Vec<Output<W>> {
         if transactional_id.is_empty() {
             return vec![Output::Answer(who, Answer::Ended(Err(ErrorCode::INVALID_REQUEST)))];
@@ -218,7 +220,8 @@ impl<W> Coordinator<W> {
         out.push(Output::NewProducerId(number));
     }
 
-    /// The producer id that was asked for by this number, or why there is none. What needed it is decided anew: it may be unneeded.
+    /// Handles the result of a producer id allocation. The waiting operation is re-evaluated and
+    /// may no longer need the id.
     pub fn producer_id(
         &mut self,
         number: u64,
@@ -240,7 +243,7 @@ impl<W> Coordinator<W> {
         out
     }
 
-    /// The answer to DescribeTransactions for one transactional id.
+    /// Returns the DescribeTransactions result for one transactional id.
     pub fn describe(&self, transactional_id: &Str) -> described::TransactionState {
         let unknown = |error: ErrorCode| described::TransactionState {
             error_code: error.0,
@@ -265,8 +268,8 @@ impl<W> Coordinator<W> {
         }
     }
 
-    /// The transactional ids that pass the filters of ListTransactions, in order. Whether one passes the pattern is for the caller to
-    /// say.
+    /// Returns the sorted ids that match the ListTransactions filters. The caller evaluates the
+    /// pattern.
     pub fn list(
         &self,
         filters: &ListTransactionsRequest,
@@ -277,7 +280,7 @@ impl<W> Coordinator<W> {
         let ids = self.ids.iter().filter_map(|(id, held)| Some((id, held.committed.as_ref()?)));
         let passing = ids.filter(|(id, of)| {
             let producers = &filters.producer_id_filters;
-            // As in Kafka, an id without a transaction counts as one that is open for ever.
+            // As in Kafka, an id without a transaction counts as open indefinitely.
             let open_ms = now.wall_ms.saturating_sub(of.started_ms.unwrap_or(-1));
             is_in(of.state.name(), &filters.state_filters)
                 && (producers.is_empty() || producers.contains(&of.producer.id))

@@ -1,4 +1,4 @@
-//! What a [`Coordinator`] does when its time has come.
+//! Timers of a [`Coordinator`].
 
 use std::collections::BTreeSet;
 use std::mem;
@@ -12,25 +12,25 @@ use crate::record;
 use crate::transaction::{Refusal, State, UNLIMITED_MS};
 use crate::{Now, TransactionVersion};
 
-/// Of one batch of tombstones: a partition refuses larger ones, and would each time.
+/// Maximum size of a tombstone batch. An oversized batch would be rejected on every retry.
 const MAX_BATCH_BYTES: usize = 256 * 1024;
-/// What a record adds to its key, at most.
+/// Maximum record overhead in addition to the key.
 const RECORD_BYTES: usize = 32;
-/// Where a partition holds more transactional ids, the longest silent make room for new ones.
+/// Number of transactional ids above which the least recently used are evicted.
 pub(super) const KEPT_IDS: usize = MAX_IDS / 10 * 9;
-/// An id that was used within this time makes no room.
+/// Minimum idle time before an id can be evicted.
 pub(super) const SHORTEST_SILENCE_MS: i64 = 3_600_000;
-/// So long after a new id was refused, room is made; not more often, because all ids are looked through.
+/// Delay from rejecting a new id to eviction. Limits how often all ids are scanned.
 pub(super) const MAKE_ROOM_MS: u64 = 1_000;
 
-/// Times of the monotonic clock.
+/// Deadlines on the monotonic clock.
 #[derive(Debug)]
 pub(super) struct Timer {
     abort_at_ms: u64,
     expire_at_ms: u64,
-    /// Transactions that end and have had to pause.
+    /// Ending transactions that are in backoff.
     go_on: BTreeSet<(u64, Str)>,
-    /// The earliest that the owner knows of.
+    /// Earliest wakeup requested from the owner.
     announced_ms: Option<u64>,
 }
 
@@ -60,7 +60,7 @@ impl Timer {
 }
 
 impl<W> Coordinator<W> {
-    /// Announces the next time, unless an earlier one is announced.
+    /// Requests the next wakeup unless an earlier one is pending.
     pub(super) fn schedule(&mut self, out: &mut Vec<Output<W>>) {
         let next = self.timer.next_ms();
         if self.timer.announced_ms.is_none_or(|known| next < known) {
@@ -69,7 +69,7 @@ impl<W> Coordinator<W> {
         }
     }
 
-    /// A time that was announced has come.
+    /// Runs the timers that are due.
     pub fn wake(&mut self, now: Now) -> Vec<Output<W>> {
         let mut out = Vec::new();
         let now_ms = now.monotonic_ms;
@@ -91,8 +91,8 @@ impl<W> Coordinator<W> {
         out
     }
 
-    /// Sets the deadline of a transaction that has begun. Clocks that go wrong, or differ between brokers, do not end it early by more
-    /// than its own length.
+    /// Sets the deadline of an open transaction. Clock errors or skew between brokers bring it
+    /// forward by at most the transaction's own length.
     pub(super) fn set_deadline(&mut self, id: &str, now: Now) {
         let Some(held) = self.ids.get_mut(id) else { return };
         let open = held
@@ -107,14 +107,14 @@ impl<W> Coordinator<W> {
         });
     }
 
-    /// Whether an open transaction is to be aborted: it is open for too long, or transactions are off. A version of the broker that does
-    /// not know them may be started next, and would take for committed what is still open.
+    /// Returns whether an open transaction must be aborted because it timed out or transactions are
+    /// disabled. A downgraded broker without transaction support would treat it as committed.
     fn is_late(&self, held: &Held<W>, now_ms: u64) -> bool {
         let are_off = self.cluster < TransactionVersion::V1;
         held.deadline_ms.is_some_and(|at_ms| are_off || at_ms < now_ms)
     }
 
-    /// Aborts an open transaction whose time is over, and fences its producer.
+    /// Aborts a timed-out transaction and fences its producer.
     pub(super) fn abort_late(
         &mut self,
         id: &Str,
@@ -132,17 +132,16 @@ impl<W> Coordinator<W> {
         }
     }
 
-    /// There is no room for a new transactional id.
+    /// Schedules eviction after the limit of transactional ids is reached.
     pub(super) fn make_room(&mut self, now: Now, out: &mut Vec<Output<W>>) {
         self.timer.expire_at_ms = self.timer.expire_at_ms.min(now.monotonic_ms + MAKE_ROOM_MS);
         self.schedule(out);
     }
 
-    /// Forgets transactional ids that nobody has used for long.
     fn expire(&mut self, now: Now, out: &mut Vec<Output<W>>) {
         let (mut records, mut ids, mut bytes) = (Vec::new(), Vec::new(), 0);
         for id in self.expired(now) {
-            // Whatever is held has been written once, so it can be again.
+            // Every held id has been encoded before, so this cannot fail.
             let tombstone = record::encode(&id, None);
             let (Ok(tombstone), Some(held)) = (tombstone, self.ids.get_mut(&id)) else { continue };
             held.change = Some(Change { to: None, waiting: None });
@@ -160,12 +159,12 @@ impl<W> Coordinator<W> {
         }
     }
 
-    /// The ids that are to be forgotten, the longest silent first: their time is up, or there are too many.
+    /// Returns the ids that have expired or exceed the limit, least recently used first.
     fn expired(&self, now: Now) -> Vec<Str> {
         let before = |ms: i64| now.wall_ms.saturating_sub(ms);
         let (expired_ms, silent_ms) =
             (before(self.settings.id_expiration_ms), before(SHORTEST_SILENCE_MS));
-        // Others are as good as gone, however long their tombstones take.
+        // Ids with a pending tombstone count as removed.
         let stays = |held: &&Held<W>| held.change.as_ref().is_none_or(|change| change.to.is_some());
         let surplus = self.ids.values().filter(stays).count().saturating_sub(KEPT_IDS);
         let latest_ms = if surplus > 0 { expired_ms.max(silent_ms) } else { expired_ms };

@@ -1,6 +1,6 @@
-//! The writes of a [`Coordinator`], from the decision to the answer.
+//! Lifecycle of a [`Coordinator`]'s log writes.
 //!
-//! Markers: how the partitions of a transaction learn its end.
+//! Delivery of commit and abort markers to a transaction's partitions.
 
 use std::collections::BTreeSet;
 use std::mem;
@@ -14,45 +14,45 @@ use crate::record::{self, KeyValue, by_topic};
 use crate::transaction::{Producer, State, TopicPartition, Transaction};
 use crate::{Now, TransactionVersion};
 
-/// Names a write of one coordinator.
+/// Identifier of a write within one coordinator.
 pub type WriteId = u64;
 
-/// Records that belong into one batch.
+/// Records to append as one batch.
 #[derive(Debug)]
 pub struct Write {
     pub id: WriteId,
     pub records: Vec<KeyValue>,
 }
 
-/// What becomes of a transactional id when its record is committed.
+/// A transition that takes effect when its record is committed.
 #[derive(Debug)]
 pub(super) struct Change<W> {
-    /// `None`: it is forgotten.
+    /// The new state, or `None` to remove the id.
     pub(super) to: Option<Transaction>,
-    /// Who is answered what then.
+    /// The waiting request and its response.
     pub(super) waiting: Option<(W, Answer)>,
 }
 
-/// After an answer other than success a marker is sent again: so long after the first, twice as long each time, up to the longest.
+/// Initial backoff before retrying a marker. Doubles on each failure up to the maximum.
 const FIRST_PAUSE_MS: u64 = 50;
 const LONGEST_PAUSE_MS: u64 = 2_000;
 
-/// Markers of one transaction: a marker of WriteTxnMarkers for each leader of its partitions.
+/// Markers of one transaction, sent in a WriteTxnMarkers request to each partition leader.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Markers {
-    /// Names the transaction, so that late answers do not count for the next one.
+    /// Identifies the transaction, so that late responses do not apply to the next one.
     pub number: u64,
     pub transactional_id: Str,
     pub producer: Producer,
     pub commit: bool,
     pub coordinator_epoch: i32,
-    /// Of the end of the transaction.
+    /// Transaction version with which the transaction was ended.
     pub version: TransactionVersion,
     pub partitions: Vec<TopicPartition>,
 }
 
 impl Markers {
-    /// What WriteTxnMarkers says to the leader of these partitions, which come in order.
+    /// Builds the WriteTxnMarkers entry for one leader's partitions, which must be sorted.
     pub fn to_leader_of<'a>(
         &self,
         partitions: impl IntoIterator<Item = &'a TopicPartition>,
@@ -69,18 +69,18 @@ impl Markers {
     }
 }
 
-/// The markers of a transaction that ends.
+/// Marker delivery state of an ending transaction.
 #[derive(Debug)]
 pub(super) struct Sending {
     number: u64,
-    /// Which have to be sent, at once or again.
+    /// Partitions awaiting a first attempt or a retry.
     to_send: BTreeSet<TopicPartition>,
     backoff: Backoff,
     is_paused: bool,
 }
 
 impl<W> Coordinator<W> {
-    /// Writes what a transactional id is next. Nothing else of it may be being written.
+    /// Writes the next state of a transactional id, which must have no pending write.
     pub(super) fn change(
         &mut self,
         id: &Str,
@@ -106,7 +106,7 @@ impl<W> Coordinator<W> {
         Output::Append(Write { id, records })
     }
 
-    /// The records of a write are in the log, the first of them at this offset, or the partition has refused them: then none is there.
+    /// Handles the result of an append: the base offset, or an error if nothing was written.
     pub fn appended(
         &mut self,
         write: &Write,
@@ -140,7 +140,8 @@ impl<W> Coordinator<W> {
         }
     }
 
-    /// Everything before this offset of the log is committed. Call it also when that comes late: transactions go on then.
+    /// Applies the writes below `end_offset`. Call this even after a timeout, so that transactions
+    /// resume.
     pub fn committed(&mut self, end_offset: i64, now: Now) -> Vec<Output<W>> {
         let mut out = Vec::new();
         while let Some((_, write)) = self.uncommitted.pop_front_if(|(last, _)| *last < end_offset) {
@@ -170,7 +171,8 @@ impl<W> Coordinator<W> {
         self.go_on(id, now, out);
     }
 
-    /// The time of whoever waits for a write is up. It may be committed yet, so its transactional ids change only then.
+    /// Times out the request waiting for `write`. The write may still commit, so its transitions
+    /// stay pending.
     pub fn timed_out(&mut self, write: WriteId, error: ErrorCode) -> Vec<Output<W>> {
         let mut out = Vec::new();
         for id in self.writes.get(&write).into_iter().flatten() {
@@ -182,7 +184,8 @@ impl<W> Coordinator<W> {
         out
     }
 
-    /// Goes on with a transaction whose end is committed: sends markers, then writes that all partitions have them.
+    /// Advances a transaction whose prepare record is committed: sends the markers, then writes the
+    /// completion record.
     pub(super) fn go_on(&mut self, id: &Str, now: Now, out: &mut Vec<Output<W>>) {
         let number = self.next_number();
         let Some(held) = self.ids.get_mut(id) else { return };
@@ -216,7 +219,7 @@ impl<W> Coordinator<W> {
         }
     }
 
-    /// Likewise after a pause.
+    /// Schedules the transaction to advance after a backoff.
     pub(super) fn go_on_later(&mut self, id: &Str, now: Now) {
         let sending = self.ids.get_mut(id).and_then(|held| held.sending.as_mut());
         let Some(sending) = sending.filter(|sending| !sending.is_paused) else { return };
@@ -224,8 +227,8 @@ impl<W> Coordinator<W> {
         self.timer.go_on_at(now.monotonic_ms + sending.backoff.next_delay().as_millis() as u64, id);
     }
 
-    /// Partitions have answered to markers, or their leaders have not in time (REQUEST_TIMED_OUT). A partition that does not exist any
-    /// more counts as one that has the marker ([`ErrorCode::NONE`]); one without a leader does not.
+    /// Handles marker responses and timeouts (REQUEST_TIMED_OUT). A deleted partition counts as
+    /// marked ([`ErrorCode::NONE`]), but a leaderless one does not.
     pub fn marked(
         &mut self,
         markers: &Markers,
@@ -262,7 +265,7 @@ impl<W> Coordinator<W> {
     }
 }
 
-/// The answer to a producer when the partition refuses an append, or does not commit it in time.
+/// Maps an append failure or timeout to the error returned to the producer.
 fn refusal(error: ErrorCode) -> ErrorCode {
     match error {
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
@@ -280,12 +283,13 @@ fn refusal(error: ErrorCode) -> ErrorCode {
     }
 }
 
-/// Whether the partition needs no further marker of this transaction.
+/// Returns whether the marker needs no retry.
 fn is_final(error: ErrorCode) -> bool {
     matches!(
         error,
         ErrorCode::NONE
-            // The partition has seen a later epoch of the producer. Kafka leaves the transaction as it is, for ever.
+            // The partition has seen a newer producer epoch. Kafka leaves such a transaction
+            // hanging.
             | ErrorCode::INVALID_PRODUCER_EPOCH
     )
 }

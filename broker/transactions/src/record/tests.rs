@@ -53,7 +53,7 @@ fn an_empty_transaction_has_no_list_of_partitions() {
 }
 
 #[test]
-fn tombstones_and_what_is_no_transaction() {
+fn handles_tombstones_and_non_transaction_records() {
     let record = encode(&"id".into(), None).unwrap();
     assert_eq!((read(&record), &record.1), (None, &None));
     let other = Bytes::from_static(b"\0\x05rest");

@@ -1,4 +1,4 @@
-//! A producer is initialized, partitions are added.
+//! Transitions that initialize a producer or add partitions.
 
 use std::collections::BTreeSet;
 
@@ -7,24 +7,24 @@ use protocol::{ErrorCode, Str};
 use super::{Producer, Refusal, State, TopicPartition, Transaction, UNLIMITED_MS};
 use crate::TransactionVersion;
 
-/// What InitProducerId asks for.
+/// Parameters of InitProducerId.
 #[derive(Debug, Clone, Copy)]
 pub struct Initialize {
-    /// `None`: transactions stay open until whoever coordinates their two-phase commit ends them (KIP-939).
+    /// Transaction timeout. `None` for externally coordinated two-phase commit (KIP-939).
     pub timeout_ms: Option<i32>,
-    /// Who asks, when it goes on after an error (KIP-360); `None`: a producer that begins.
+    /// Id and epoch of a producer recovering from an error (KIP-360). `None` for a new producer.
     pub expected: Option<Producer>,
 }
 
 impl Initialize {
-    /// As the log says it.
+    /// Returns the timeout as stored in the log.
     pub(crate) fn timeout_ms(self) -> i32 {
         self.timeout_ms.unwrap_or(UNLIMITED_MS)
     }
 }
 
 impl Transaction {
-    /// The first producer of a transactional id.
+    /// Creates the state for the first producer of a transactional id.
     pub fn new(producer_id: i64, timeout_ms: i32, now_ms: i64) -> Self {
         Self {
             producer: Producer { id: producer_id, epoch: 0 },
@@ -40,12 +40,12 @@ impl Transaction {
         }
     }
 
-    /// Gives the transactional id to the producer that asks. If a transaction is open, it is aborted instead, in a way that its producer
-    /// is fenced; whoever asks has to ask again.
+    /// Assigns the transactional id to the requesting producer. If a transaction is open, aborts it
+    /// and fences its producer instead, and the requester must retry.
     ///
     /// # Errors
-    /// PRODUCER_FENCED when another producer has the transactional id; CONCURRENT_TRANSACTIONS while a transaction ends; a producer id
-    /// is needed.
+    /// PRODUCER_FENCED if another producer owns the id, or CONCURRENT_TRANSACTIONS while a
+    /// transaction is ending. Also fails if a new producer id is needed.
     pub fn initialize(
         &self,
         ask: Initialize,
@@ -61,7 +61,7 @@ impl Transaction {
             State::Ongoing => self.fence(cluster, new_producer_id, now_ms),
             _ => {
                 let (producer, previous_producer_id) = match ask.expected {
-                    // It may have to ask once more.
+                    // The producer may need to retry again.
                     Some(expected) if !is_current => {
                         (self.given_already(expected)?, self.previous_producer_id)
                     }
@@ -82,8 +82,8 @@ impl Transaction {
         }
     }
 
-    /// The producer that this one has become; the answer that said so was lost. Nobody else was given it: that would have made the
-    /// last epoch forgotten.
+    /// Returns the id and epoch already granted to `asks` in a lost response. No other producer has
+    /// them, because that would have cleared the last epoch.
     fn given_already(&self, asks: Producer) -> Result<Producer, ErrorCode> {
         let had_id = asks.id == self.producer.id
             || (Some(asks.id) == self.previous_producer_id && asks.is_exhausted());
@@ -103,10 +103,11 @@ impl Transaction {
         }
     }
 
-    /// Adds partitions to the transaction, which begins with the first; `None` when it has them all.
+    /// Adds partitions, starting the transaction if necessary. Returns `None` if none is new.
     ///
     /// # Errors
-    /// INVALID_PRODUCER_ID_MAPPING or PRODUCER_FENCED for another producer; CONCURRENT_TRANSACTIONS while the transaction before ends.
+    /// INVALID_PRODUCER_ID_MAPPING or PRODUCER_FENCED for another producer, or
+    /// CONCURRENT_TRANSACTIONS while the previous transaction is ending.
     pub fn add(
         &self,
         producer: Producer,
@@ -130,7 +131,7 @@ impl Transaction {
         Ok(Some(next))
     }
 
-    /// Whether partitions take part in the open transaction of a producer; one code each.
+    /// Checks that each partition is in the producer's open transaction.
     ///
     /// # Errors
     /// As [`Transaction::add`].
@@ -152,7 +153,7 @@ impl Transaction {
         if self.state.is_ending() { Err(ErrorCode::CONCURRENT_TRANSACTIONS) } else { Ok(()) }
     }
 
-    /// Whether this producer has the transactional id.
+    /// Checks that `producer` owns the transactional id.
     pub(super) fn check(&self, producer: Producer) -> Result<(), ErrorCode> {
         if producer.id != self.producer.id {
             Err(ErrorCode::INVALID_PRODUCER_ID_MAPPING)

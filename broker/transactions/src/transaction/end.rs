@@ -1,4 +1,4 @@
-//! How a transaction ends.
+//! Commit and abort transitions.
 
 use std::collections::BTreeSet;
 
@@ -7,24 +7,25 @@ use protocol::ErrorCode;
 use super::{LAST_EPOCH, Producer, Refusal, State, Transaction};
 use crate::TransactionVersion;
 
-/// What becomes of EndTxn.
+/// Outcome of EndTxn.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Ended {
-    /// This is to be written: the transaction ends.
+    /// The transaction ends, and this state must be written.
     Now(Transaction),
-    /// It had ended so; the answer that said so was lost. By version 2, this is the producer to go on with.
+    /// The request retries an earlier end. Version 2 includes the next producer id and epoch.
     Before(Option<Producer>),
 }
 
 impl Transaction {
     /// Ends the transaction.
     ///
-    /// By version 2 a producer does not know whether the transaction has begun here, so it may abort what is not open. Its epoch says
-    /// which end it means: the one before can be asked for again.
+    /// In version 2 the producer cannot know whether the transaction has started, so it may abort
+    /// when none is open. A request with the previous epoch is a retry of the previous end.
     ///
     /// # Errors
-    /// INVALID_PRODUCER_ID_MAPPING or PRODUCER_FENCED for another producer; INVALID_TXN_STATE when there is no such transaction, or it
-    /// has ended in the other way; CONCURRENT_TRANSACTIONS while one ends; a producer id is needed.
+    /// INVALID_PRODUCER_ID_MAPPING or PRODUCER_FENCED for another producer. INVALID_TXN_STATE if
+    /// there is no transaction or it had the opposite outcome. CONCURRENT_TRANSACTIONS while one is
+    /// ending. Also fails if a new producer id is needed.
     pub fn end(
         &self,
         producer: Producer,
@@ -33,7 +34,7 @@ impl Transaction {
         new_producer_id: Option<i64>,
         now_ms: i64,
     ) -> Result<Ended, Refusal> {
-        // First, because the producer may go by what it becomes when this end is complete.
+        // Checked first: the producer may already use the id and epoch it gets on completion.
         self.check_not_ending()?;
         let ended_so = match self.state {
             State::CompleteCommit => Some(commit),
@@ -57,7 +58,7 @@ impl Transaction {
         Ok(Ended::Now(self.ending(commit, version, new_producer_id, now_ms)?))
     }
 
-    /// Whether the last transaction was ended by version 2, by a producer that had this epoch then.
+    /// Returns whether `producer` ended the last transaction using version 2.
     fn was_ended_by(&self, producer: Producer) -> bool {
         let raised = producer.id == self.producer.id
             && producer.epoch.checked_add(1) == Some(self.producer.epoch);
@@ -65,14 +66,14 @@ impl Transaction {
             && producer.id != self.producer.id
             && producer.epoch == LAST_EPOCH
             && self.producer.epoch == 0;
-        // A producer of an older client that has the next epoch has not got it by an end.
+        // For older clients, the epoch bump cannot have come from EndTxn.
         self.version.raises_epoch() && (raised || replaced)
     }
 
-    /// Aborts the open transaction in a way that its producer is fenced.
+    /// Aborts the open transaction and fences its producer.
     ///
     /// # Errors
-    /// A producer id is needed.
+    /// If a new producer id is needed.
     pub fn fence(
         &self,
         cluster: TransactionVersion,
@@ -113,7 +114,7 @@ impl Transaction {
         Ok(next)
     }
 
-    /// What it is when all partitions have the marker.
+    /// Returns the state after all partitions have the marker.
     pub fn completed(&self, now_ms: i64) -> Self {
         let commit = self.state == State::PrepareCommit;
         Self {

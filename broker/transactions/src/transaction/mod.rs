@@ -23,10 +23,10 @@ use crate::TransactionVersion;
 /// A topic and the index of one of its partitions.
 pub type TopicPartition = (Str, i32);
 
-/// The highest epoch that a producer is given: the one above it remains to fence that producer.
+/// Highest epoch given to a producer. The next is reserved for fencing it.
 const LAST_EPOCH: i16 = i16::MAX - 1;
 
-/// The timeout of transactions that are open until they are ended.
+/// Timeout value of transactions that never time out.
 pub(crate) const UNLIMITED_MS: i32 = i32::MAX;
 
 /// A producer id with its epoch.
@@ -37,26 +37,26 @@ pub struct Producer {
 }
 
 impl Producer {
-    /// Whether the id has no further epoch that a producer could be given.
+    /// Returns whether the producer id has run out of epochs.
     pub fn is_exhausted(self) -> bool {
         self.epoch >= LAST_EPOCH
     }
 }
 
-/// Where a transactional id is.
+/// State of a transactional id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum State {
-    /// It has a producer, which has not begun a transaction.
+    /// The producer has not started a transaction.
     Empty,
     /// A transaction is open.
     Ongoing,
-    /// It will be committed, whatever happens; not all of its partitions know that.
+    /// The commit is decided, but some partitions lack the marker.
     PrepareCommit,
-    /// Likewise aborted.
+    /// The abort is decided, but some partitions lack the marker.
     PrepareAbort,
-    /// All partitions have the marker of the last transaction.
+    /// All partitions have the commit marker.
     CompleteCommit,
-    /// Likewise.
+    /// All partitions have the abort marker.
     CompleteAbort,
 }
 
@@ -70,17 +70,17 @@ impl State {
         Self::CompleteAbort,
     ];
 
-    /// Its number in the log.
+    /// Returns the state's id in the log.
     pub fn id(self) -> i8 {
         self as i8
     }
 
-    /// The state of this number. Kafka has two more, which it never writes.
+    /// Returns the state with this id. Kafka has two more, which it never writes.
     pub fn from_id(id: i8) -> Option<Self> {
         Self::ALL.into_iter().find(|state| state.id() == id)
     }
 
-    /// Its name in DescribeTransactions and ListTransactions.
+    /// Returns the name used in DescribeTransactions and ListTransactions.
     pub fn name(self) -> &'static str {
         match self {
             Self::Empty => "Empty",
@@ -92,47 +92,47 @@ impl State {
         }
     }
 
-    /// Whether the transaction's end is decided and not all of its partitions know it.
+    /// Returns whether the outcome is decided but markers are pending.
     pub fn is_ending(self) -> bool {
         matches!(self, Self::PrepareCommit | Self::PrepareAbort)
     }
 
-    /// Whether there is no transaction.
+    /// Returns whether no transaction is in progress.
     pub fn is_idle(self) -> bool {
         matches!(self, Self::Empty | Self::CompleteCommit | Self::CompleteAbort)
     }
 }
 
-/// A transactional id as a record in the log says.
+/// Metadata of a transactional id, as stored in the log.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Transaction {
-    /// Who may use the transactional id. While a transaction ends, its markers carry this.
+    /// Owner of the transactional id. Also used in the markers of an ending transaction.
     pub producer: Producer,
     /// The producer id before the last change.
     pub previous_producer_id: Option<i64>,
-    /// The producer id from the end of this transaction on, when the epochs of the present one are used up.
+    /// Producer id to use after this transaction, if the current one has run out of epochs.
     pub next_producer_id: Option<i64>,
-    /// The epoch that the producer had before it was given the present one; `None` when another producer had it. Not in the log.
+    /// The producer's previous epoch, or `None` if another producer had it. Not persisted.
     pub last_epoch: Option<i16>,
     /// How long a transaction may be open.
     pub timeout_ms: i32,
     pub state: State,
-    /// What takes part in the transaction. While it ends: what has no marker yet.
+    /// Partitions in the transaction. While it is ending, those that lack the marker.
     pub partitions: BTreeSet<TopicPartition>,
     /// When the last transaction began.
     pub started_ms: Option<i64>,
     /// When the last record was written.
     pub updated_ms: i64,
-    /// What the client works by that changed it last.
+    /// Transaction version of the client that made the last change.
     pub version: TransactionVersion,
 }
 
-/// Why a change cannot be made.
+/// Reason that a transition is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Refusal {
-    /// The answer to whoever wants it.
+    /// Error to return to the client.
     Error(ErrorCode),
-    /// It needs a new producer id.
+    /// The transition requires a new producer id.
     NeedsProducerId,
 }
 

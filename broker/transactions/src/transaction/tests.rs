@@ -8,7 +8,7 @@ const V0: TransactionVersion = TransactionVersion::V0;
 const V2: TransactionVersion = TransactionVersion::V2;
 const NEW_ID: i64 = 7;
 
-/// A transactional id of [`CURRENT`], which was [`BEFORE`] until its last transaction was ended by version 2.
+/// Returns an id owned by [`CURRENT`], bumped from [`BEFORE`] by a version 2 EndTxn.
 fn in_state(state: State) -> Transaction {
     let partitions = if state.is_idle() { BTreeSet::new() } else { [("t".into(), 0)].into() };
     Transaction {
@@ -26,15 +26,15 @@ fn in_state(state: State) -> Transaction {
 #[derive(Debug, Clone, Copy)]
 enum Request {
     Init(Option<Producer>),
-    /// Of partition 1.
+    /// Adds partition 1.
     Add(Producer),
-    /// Of partition 0.
+    /// Verifies partition 0.
     Verify(Producer),
     Commit(TransactionVersion, Producer),
     Abort(TransactionVersion, Producer),
 }
 
-/// What becomes of the id: its state, with the producer's epoch; `=` for what was so before; or the name of an error.
+/// Formats the result: the new state and epoch, `=` if unchanged, or the error name.
 fn outcome(of: &Transaction, request: Request) -> String {
     let written = |next: Transaction| {
         assert!(next.updated_ms == 20 && next.started_ms.is_some() != (next.state == State::Empty));
@@ -69,7 +69,7 @@ fn outcome(of: &Transaction, request: Request) -> String {
 
 /// Every request in every state.
 #[test]
-fn all_changes() {
+fn transition_table() {
     use Request::*;
     const FENCED: &str = "PRODUCER_FENCED";
     const MAPPING: &str = "INVALID_PRODUCER_ID_MAPPING";
@@ -79,7 +79,7 @@ fn all_changes() {
         // request, Empty, Ongoing, CompleteCommit, CompleteAbort
         (Init(None), ["Empty 6", "PrepareAbort 6", "Empty 6", "Empty 6"]),
         (Init(Some(CURRENT)), ["Empty 6", "PrepareAbort 6", "Empty 6", "Empty 6"]),
-        // Its answer was lost.
+        // A retry after a lost response.
         (Init(Some(BEFORE)), ["Empty 5", FENCED, "Empty 5", "Empty 5"]),
         (Init(Some(OLDER)), [FENCED; 4]),
         (Init(Some(OTHER)), [FENCED; 4]),
@@ -119,7 +119,7 @@ fn all_changes() {
 }
 
 #[test]
-fn an_end_is_completed() {
+fn completes_prepared_transaction() {
     let committed = in_state(State::PrepareCommit).completed(30);
     assert_eq!(
         (committed.state, committed.producer, committed.updated_ms, committed.started_ms),
@@ -138,13 +138,13 @@ fn partitions_are_added_once() {
     assert_eq!(next.started_ms, Some(10), "its timeout counts from the first partition");
 }
 
-/// The last epoch that a producer can have.
+/// Returns a transaction whose producer has the last usable epoch.
 fn exhausted(state: State) -> Transaction {
     Transaction { producer: Producer { id: 1, epoch: LAST_EPOCH }, ..in_state(state) }
 }
 
 #[test]
-fn a_new_producer_id_takes_over_when_the_epochs_are_used_up() {
+fn rotates_producer_id_on_epoch_exhaustion() {
     let of = exhausted(State::Empty);
     for expected in [None, Some(of.producer)] {
         let ask = Initialize { timeout_ms: Some(100), expected };
@@ -152,7 +152,7 @@ fn a_new_producer_id_takes_over_when_the_epochs_are_used_up() {
         let next = of.initialize(ask, V2, Some(NEW_ID), 20).unwrap();
         assert_eq!(next.producer, Producer { id: NEW_ID, epoch: 0 });
         assert_eq!(next.previous_producer_id, Some(1));
-        // Only whoever went on can ask again, as often as answers are lost.
+        // Only the recovering producer may retry, any number of times.
         let again = Initialize { timeout_ms: Some(100), expected: Some(of.producer) };
         let second = next.initialize(again, V2, None, 30);
         let third = second.clone().and_then(|second| second.initialize(again, V2, None, 40));
@@ -163,7 +163,7 @@ fn a_new_producer_id_takes_over_when_the_epochs_are_used_up() {
 }
 
 #[test]
-fn the_answer_with_the_last_epoch_can_be_asked_for_again() {
+fn init_that_grants_last_epoch_is_retriable() {
     let of = Transaction { last_epoch: Some(LAST_EPOCH - 1), ..exhausted(State::Empty) };
     let expected = Some(Producer { id: 1, epoch: LAST_EPOCH - 1 });
     let again =
@@ -172,7 +172,7 @@ fn the_answer_with_the_last_epoch_can_be_asked_for_again() {
 }
 
 #[test]
-fn an_end_by_version_2_changes_the_producer_id_when_the_epochs_are_used_up() {
+fn v2_end_rotates_producer_id_on_epoch_exhaustion() {
     let of = exhausted(State::Ongoing);
     assert_eq!(of.end(of.producer, true, V2, None, 20), Err(Refusal::NeedsProducerId));
     let Ok(Ended::Now(prepared)) = of.end(of.producer, true, V2, Some(NEW_ID), 20) else {
@@ -184,13 +184,13 @@ fn an_end_by_version_2_changes_the_producer_id_when_the_epochs_are_used_up() {
     let next = Producer { id: NEW_ID, epoch: 0 };
     assert_eq!((completed.producer, completed.next_producer_id), (next, None));
     assert_eq!(completed.end(of.producer, true, V2, None, 40), Ok(Ended::Before(Some(next))));
-    // Whoever has not got the answer may also go on after an error.
+    // A producer that missed the response may also reinitialize.
     let ask = Initialize { timeout_ms: Some(100), expected: Some(of.producer) };
     assert_eq!(completed.initialize(ask, V2, None, 40).unwrap().producer, next);
 }
 
 #[test]
-fn a_fence_leaves_the_epoch_above_the_last_for_markers() {
+fn fencing_uses_reserved_epoch_for_markers() {
     for (cluster, next) in [(V0, None), (V2, Some(NEW_ID))] {
         let fenced = exhausted(State::Ongoing).fence(cluster, next, 20).unwrap();
         assert_eq!(fenced.producer, Producer { id: 1, epoch: i16::MAX });
@@ -201,9 +201,9 @@ fn a_fence_leaves_the_epoch_above_the_last_for_markers() {
     }
 }
 
-/// The new producer works by version 0, so its end has not raised the epoch.
+/// The new producer uses version 0, so its commit did not bump the epoch.
 #[test]
-fn a_fenced_producer_does_not_take_the_commit_of_the_next_one_for_its_own() {
+fn fenced_producer_is_not_credited_with_successors_commit() {
     let of = Transaction { version: V0, last_epoch: None, ..in_state(State::CompleteCommit) };
     assert_eq!(of.end(BEFORE, true, V2, None, 20), Err(ErrorCode::PRODUCER_FENCED.into()));
 }

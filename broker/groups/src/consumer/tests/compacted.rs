@@ -1,4 +1,4 @@
-//! Random requests of both protocols to a group whose partition is compacted: a coordinator finds the same group before and after.
+//! Checks that compaction preserves group state, using random requests of both protocols.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -22,11 +22,10 @@ const IDS: [&str; 4] = ["a", "b", "c", "d"];
 struct Run {
     world: World,
     random: Rng,
-    /// Whether the partition has refused an append of the present coordinator.
+    /// Whether an append by the current coordinator was rejected.
     has_refused: bool,
 }
 
-/// What there is to know of a group when nobody is asked.
 #[derive(Debug, PartialEq)]
 struct Found {
     consumer: Option<ConsumerGroup>,
@@ -106,7 +105,7 @@ impl Run {
         let fresh_member_id = Str::from(format!("old-{id}"));
         let id = if is_member { id } else { "" };
         self.world.send_join(Join { fresh_member_id, ..classic(id, "", &[]) });
-        // The rebalance begins at once.
+        // The rebalance starts immediately.
         self.world.pass(1);
     }
 
@@ -115,7 +114,7 @@ impl Run {
         cell.into_iter().flat_map(|cell| cell.group.members()).map(|of| of.id.clone()).collect()
     }
 
-    /// A member of a classic group brings what all are to have, if it leads.
+    /// Sends SyncGroup, with assignments if the member is the leader.
     fn sync_classic(&mut self) {
         let members = self.classic_members();
         let Some(cell) = self.world.coordinator.cell(GROUP) else { return };
@@ -182,7 +181,7 @@ impl Run {
     fn sweep(&mut self) {
         let now = self.world.now();
         let tombstones = self.world.coordinator.expired(now, RETENTION_MS).unwrap();
-        // Some of them may be refused.
+        // Some appends may be rejected.
         for tombstones in tombstones.chunks(self.random.usize(1..4)) {
             if self.random.u8(..20) == 0 {
                 self.world.refusal = Some(ErrorCode::COORDINATOR_NOT_AVAILABLE);
@@ -234,7 +233,7 @@ impl Run {
         assert_eq!(self.found(), before, "compacted");
     }
 
-    /// All is committed: the next coordinator knows what this one knows.
+    /// Asserts that a new coordinator would load the same state once the log is committed.
     fn check_memory(&mut self) {
         self.world.refusal = None;
         self.world.commit_log();
@@ -253,8 +252,8 @@ impl Run {
     }
 }
 
-/// Of the records before `end` only the newest of each key stays, and no tombstone if their time is up. What goes leaves a record that says
-/// nothing, so that the others keep their offsets.
+/// Keeps the latest record per key before `end`, optionally dropping tombstones. Placeholders
+/// replace removed records to preserve offsets.
 fn compact(log: &mut [KeyValue], end: usize, without_tombstones: bool) {
     let newest: BTreeMap<Bytes, usize> =
         log[..end].iter().enumerate().map(|(at, (key, _))| (key.clone(), at)).collect();
@@ -266,7 +265,7 @@ fn compact(log: &mut [KeyValue], end: usize, without_tombstones: bool) {
 }
 
 #[test]
-fn a_compacted_partition_has_the_same_groups() {
+fn compaction_preserves_groups() {
     for seed in 0..SEEDS {
         let run = std::panic::AssertUnwindSafe(|| {
             let mut world = World::new(&[("t", 4), ("u", 1)]);

@@ -1,4 +1,4 @@
-//! Groups that nobody is in, and what is left of them.
+//! Tests for empty groups.
 
 use protocol::ErrorCode;
 
@@ -7,9 +7,9 @@ use super::world::{GROUP, World, assigned, beat, join};
 use crate::Join;
 use crate::consumer::{Change, LEAVING, record};
 
-/// Its partition has had no records for long, and the group stands still over the weekend.
+/// The partition has long been idle, and the group stops for the weekend.
 #[test]
-fn an_old_offset_outlives_the_last_member_by_the_retention_time() {
+fn offset_retention_starts_when_last_member_leaves() {
     let mut world = World::with_two();
     assert_eq!(world.commit(("a", 2), 0, 9), ErrorCode::NONE);
     for _ in 0..4 {
@@ -17,7 +17,7 @@ fn an_old_offset_outlives_the_last_member_by_the_retention_time() {
         ["a", "b"].iter().for_each(|id| assert_eq!(world.error(beat(id, 2)), ErrorCode::NONE));
     }
     ["a", "b"].iter().for_each(|id| drop(world.ask(beat(id, LEAVING))));
-    // It is given an id, and does not come back.
+    // The client receives a member id but never rejoins.
     world.send_join(Join { require_known_member_id: true, ..classic("", "old", &[]) });
     for (passed, expired) in [(0, false), (900, false), (100, true)] {
         world.pass(passed);
@@ -28,7 +28,7 @@ fn an_old_offset_outlives_the_last_member_by_the_retention_time() {
 }
 
 #[test]
-fn the_first_member_of_an_empty_group_need_not_wait_for_others() {
+fn first_member_is_assigned_without_delay() {
     let mut world = World::new(&[("t", 2)]);
     world.configs.all.assignment_interval_ms = 500;
     world.fail_over(0);
@@ -38,9 +38,9 @@ fn the_first_member_of_an_empty_group_need_not_wait_for_others() {
     assert_eq!(assigned(&answer), Some(world.parts("t", &[0, 1])));
 }
 
-/// The partition may take the first ones and no more.
+/// The partition may accept only the first tombstones.
 #[test]
-fn whoever_joins_after_some_of_a_groups_tombstones_gets_its_partitions() {
+fn assigns_member_joining_after_partial_group_deletion() {
     let mut world = World::with_two();
     ["a", "b"].iter().for_each(|id| drop(world.ask(beat(id, LEAVING))));
     let before = world.log.len();
@@ -59,9 +59,9 @@ fn whoever_joins_after_some_of_a_groups_tombstones_gets_its_partitions() {
     }
 }
 
-/// Compaction has removed the tombstone of its epoch, and nobody has written those of its other records.
+/// The epoch's tombstone was compacted away, and the other tombstones were never written.
 #[test]
-fn records_without_an_epoch_make_no_group() {
+fn ignores_records_without_group_epoch() {
     let mut world = World::new(&[("t", 2)]);
     let left = Change::Assignment(Some((7, 0)));
     world.log.push(record::write(&GROUP.into(), &left).unwrap());

@@ -7,7 +7,7 @@ use crate::assignors::Partitions;
 use crate::consumer::LEAVING;
 
 impl World {
-    /// The answer to the question what the only expression matches.
+    /// Resolves the group's only expression.
     fn matched(&mut self, expression: &str, topics: &[&str]) {
         let topics = topics.iter().map(|topic| Str::copy(topic)).collect();
         let (version, at) = (self.cluster.offset, self.now());
@@ -17,7 +17,6 @@ impl World {
         self.commit_log();
     }
 
-    /// These members send heartbeats until they have what they are to have.
     fn heartbeat_until_assigned(&mut self, ids: &[&str]) {
         for id in ids.iter().cycle().take(6 * ids.len()) {
             let epoch = self.group().unwrap().members[*id].progress.epoch;
@@ -27,7 +26,7 @@ impl World {
 }
 
 #[test]
-fn expressions_are_matched_outside() {
+fn regex_is_resolved_externally() {
     let mut world = World::new(&[("t1", 1), ("u", 1)]);
     let mut request = join("a", &[]);
     request.subscribed_topic_regex = Some("t.*".into());
@@ -37,7 +36,7 @@ fn expressions_are_matched_outside() {
     assert!(world.questions.is_empty(), "it has asked");
     world.matched("t.*", &["t1"]);
     assert_eq!(assigned(&world.ask(beat("a", 1))), Some(world.parts("t1", &[0])));
-    // A new topic is looked at, but not all the time.
+    // New topics trigger a rate-limited refresh.
     world.put_topic("t2", 1);
     world.ask(beat("a", 2));
     assert!(world.questions.is_empty());
@@ -55,9 +54,8 @@ fn expressions_are_matched_outside() {
     assert!(world.group().unwrap().matches.is_empty());
 }
 
-/// What it read is not its any more, and others still subscribe to that.
 #[test]
-fn a_member_that_changes_to_an_expression_without_topics_leaves_its_partitions_to_others() {
+fn switching_to_unmatched_regex_releases_partitions() {
     let mut world = World::new(&[("t", 4)]);
     let mut request = join("a", &[]);
     request.subscribed_topic_regex = Some("t.*".into());
@@ -76,9 +74,9 @@ fn a_member_that_changes_to_an_expression_without_topics_leaves_its_partitions_t
     assert_eq!(world.reads("b"), world.parts("t", &[0, 1, 2, 3]));
 }
 
-/// Its partition has had no records for long, and the group was restarted.
+/// The partition has long been idle, and the group was restarted.
 #[test]
-fn an_old_offset_stays_until_it_is_known_what_the_members_read() {
+fn retains_offsets_until_subscriptions_are_known() {
     let mut world = World::new(&[("t", 1)]);
     let mut request = join("a", &[]);
     assert_eq!(world.commit(("", -1), 0, 9), ErrorCode::NONE);

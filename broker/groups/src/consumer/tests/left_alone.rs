@@ -12,7 +12,8 @@ use crate::{Join, State, refusal};
 const INTERVAL_MS: u64 = 200;
 
 impl World {
-    /// An old member and a new one read a partition each; gives the generation of the old one, and what it reads.
+    /// Creates a classic and a consumer member with one partition each. Also returns the classic
+    /// member's generation and partitions.
     fn with_both(migration: Migration) -> (Self, i32, Vec<i32>) {
         let mut world = Self::with_classic(None);
         world.configs.all.migration = migration;
@@ -25,9 +26,9 @@ impl World {
     }
 }
 
-/// Nobody else sends heartbeats, and a target that has to wait for more changes is made by nobody else either.
+/// No consumer protocol heartbeat will trigger the delayed target assignment.
 #[test]
-fn old_members_are_asked_to_join_when_there_is_something_else_to_read() {
+fn classic_members_rejoin_when_topics_change() {
     let (mut world, generation, reads) = World::with_both(Migration::Upgrade);
     world.ask(beat("new", LEAVING));
     world.pass(INTERVAL_MS);
@@ -39,7 +40,7 @@ fn old_members_are_asked_to_join_when_there_is_something_else_to_read() {
     let (generation, reads) = world.old_goes_on(generation, reads);
     assert_eq!(reads, [0, 1, 2]);
 
-    // It joins by itself, too early.
+    // The member rejoins unprompted, too early.
     world.put_topic("t", 4);
     assert_eq!(world.classic_join("old", "", &reads).generation, generation);
     assert_eq!(partitions(&world.classic_sync("old", generation, &[])), reads);
@@ -49,7 +50,7 @@ fn old_members_are_asked_to_join_when_there_is_something_else_to_read() {
 }
 
 #[test]
-fn a_group_goes_on_as_it_is_if_the_partition_does_not_take_the_change_of_its_protocol() {
+fn keeps_protocol_when_downgrade_append_is_rejected() {
     let (mut world, generation, reads) = World::with_both(Migration::Bidirectional);
     world.refusal = Some(refusal(ErrorCode::RECORD_LIST_TOO_LARGE));
     assert_eq!(world.error(beat("new", LEAVING)), ErrorCode::NONE);
@@ -65,9 +66,9 @@ fn a_group_goes_on_as_it_is_if_the_partition_does_not_take_the_change_of_its_pro
     assert_eq!(members(&world), Some(0), "sessions are kept");
 }
 
-/// Such as one of a thousand members: other decisions are written in several batches.
+/// Other updates of this size are split into batches.
 #[test]
-fn a_large_group_changes_its_protocol_back_in_one_batch() {
+fn large_group_downgrades_in_one_batch() {
     let mut world = World::new(&[("t", 2)]);
     let subscription = ConsumerProtocolSubscription {
         topics: vec!["t".into()],

@@ -1,4 +1,4 @@
-//! Groups that change from one protocol to the other while they have members.
+//! Tests for online protocol migration.
 
 use bytes::Bytes;
 use protocol::{ErrorCode, Str};
@@ -10,14 +10,14 @@ use crate::coordinator::Answer;
 use crate::{Join, JoinAnswer, State};
 
 #[test]
-fn a_group_changes_its_protocol_and_back_while_it_reads() {
+fn upgrades_and_downgrades_online() {
     let mut world = World::with_classic(None);
     let new = world.ask(join("new", &["t"]));
     assert_eq!((new.error_code, assigned(&new).map(|of| of.len())), (0, Some(0)));
     assert_eq!(world.classic_state(), State::Empty);
     world.check_log();
 
-    // The old member learns from its heartbeat that it must give one back, says so, and gets on.
+    // The heartbeat prompts the classic member to revoke one partition and rejoin.
     assert_eq!(world.classic_beat("old", 1), ErrorCode::REBALANCE_IN_PROGRESS);
     let joined = world.classic_join("old", "", &[0, 1]);
     assert_eq!((joined.error, joined.generation), (ErrorCode::NONE, 1));
@@ -36,12 +36,13 @@ fn a_group_changes_its_protocol_and_back_while_it_reads() {
     assert_eq!(group.members.iter().map(|of| of.member_type).collect::<Vec<_>>(), [1, 0]);
     world.fail_over(world.log.len());
 
-    // Without the new one it is a classic group again.
+    // The group downgrades when the consumer protocol member leaves.
     world.ask(beat("new", LEAVING));
     assert!(world.group().is_none());
     assert_eq!(world.classic_state(), State::PreparingRebalance);
     world.check_log();
-    // It keeps its generation, so that the member can commit what it has read before it joins again.
+    // It keeps its generation, so that the member can commit what it has read before it joins
+    // again.
     assert_eq!(world.classic_beat("old", joined.generation), ErrorCode::REBALANCE_IN_PROGRESS);
     let joined = world.classic_join("old", "", &kept);
     assert_eq!((joined.error, &*joined.leader, joined.members.len()), (ErrorCode::NONE, "old", 1));
@@ -53,7 +54,7 @@ fn a_group_changes_its_protocol_and_back_while_it_reads() {
 }
 
 #[test]
-fn the_last_old_member_leaves_a_consumer_group() {
+fn last_classic_member_leaves_consumer_group() {
     let mut world = World::with_classic(None);
     let new = world.ask(join("new", &["t"]));
     world.refusal = Some(ErrorCode::NOT_COORDINATOR);
@@ -72,14 +73,14 @@ fn the_last_old_member_leaves_a_consumer_group() {
 }
 
 #[test]
-fn a_group_keeps_its_protocol_when_it_must() {
+fn rejects_unsupported_migration() {
     let refused = |world: &mut World| {
         let log = world.log.len();
         assert_eq!(world.error(join("new", &["t"])), ErrorCode::GROUP_ID_NOT_FOUND);
         assert_eq!((world.log.len(), world.classic_state()), (log, State::Stable));
         assert_eq!(world.classic_beat("old", 1), ErrorCode::NONE);
     };
-    // An assignor of its own would lose what it has told its members.
+    // A custom assignor would lose its user data.
     refused(&mut World::with_classic(Some(Bytes::from_static(b"mine"))));
     let mut world = World::with_classic(None);
     world.configs.all.migration = Migration::Downgrade;
@@ -98,9 +99,9 @@ fn a_group_keeps_its_protocol_when_it_must() {
     assert_eq!(world.group(), before.as_ref());
 }
 
-/// Offsets stay with the id.
+/// Offsets belong to the group id and are retained.
 #[test]
-fn an_empty_group_is_of_the_kind_of_its_next_member() {
+fn empty_group_adopts_protocol_of_next_member() {
     let mut world = World::new(&[("t", 2)]);
     world.ask(join("new", &["t"]));
     world.ask(has("new", LEAVING, &Default::default()));
@@ -116,10 +117,9 @@ fn an_empty_group_is_of_the_kind_of_its_next_member() {
     world.check_log();
 }
 
-/// The record of the group that has come back says what its members were to have, and not what they had: without a rebalance nobody
-/// reads the rest.
+/// Without a rebalance, some partitions of the downgraded group would have no consumer.
 #[test]
-fn a_group_that_has_come_back_rebalances_also_after_a_failover() {
+fn downgraded_group_rebalances_after_failover() {
     let mut world = World::with_classic(None);
     world.ask(join("new", &["t"]));
     world.ask(beat("new", LEAVING));
@@ -134,9 +134,9 @@ fn a_group_that_has_come_back_rebalances_also_after_a_failover() {
     assert_eq!(world.classic_state(), State::Stable, "it has a leader now");
 }
 
-/// A member that keeps partitions while it joins reads also the one that it is to give up, until it joins again.
+/// A cooperative member owns a revoked partition until it rejoins.
 #[test]
-fn what_a_member_is_to_give_up_has_no_other_reader_before_that() {
+fn partition_is_not_reassigned_before_revocation() {
     let mut world = World::new(&[("t", 2)]);
     world.classic_join("", "old", &[0, 1]);
     world.classic_sync("old", 1, &[("old", assignment(&[0], None))]);
@@ -150,9 +150,9 @@ fn what_a_member_is_to_give_up_has_no_other_reader_before_that() {
     assert_eq!(rest.into_values().flatten().collect::<Vec<_>>(), [1]);
 }
 
-/// The group was about to give the partitions of a member that had gone to those that are left.
+/// The group was about to reassign a departed member's partitions.
 #[test]
-fn a_group_that_changes_its_protocol_in_a_rebalance_gives_everything_a_reader() {
+fn migration_during_rebalance_assigns_all_partitions() {
     let mut world = World::new(&[("t", 2)]);
     world.classic_join("", "old", &[]);
     world.classic_sync("old", 1, &[("old", assignment(&[0], None))]);
@@ -166,7 +166,7 @@ fn a_group_that_changes_its_protocol_in_a_rebalance_gives_everything_a_reader() 
 }
 
 #[test]
-fn a_partition_that_several_members_read_keeps_a_group_from_changing_its_protocol() {
+fn shared_partition_prevents_upgrade() {
     let mut world = World::new(&[("t", 2)]);
     world.classic_join("", "a", &[]);
     world.send_join(classic("", "b", &[]));
@@ -179,7 +179,7 @@ fn a_partition_that_several_members_read_keeps_a_group_from_changing_its_protoco
 }
 
 #[test]
-fn an_old_member_has_time_to_sync_after_each_join() {
+fn classic_join_restarts_sync_timeout() {
     let mut world = World::with_classic(None);
     let epoch = world.ask(join("new", &["t"])).member_epoch;
     for _ in 0..3 {
@@ -191,7 +191,7 @@ fn an_old_member_has_time_to_sync_after_each_join() {
 }
 
 #[test]
-fn old_members_have_the_session_timeouts_that_classic_groups_allow() {
+fn classic_members_use_classic_session_timeout_bounds() {
     let mut world = World::with_classic(None);
     world.ask(join("new", &["t"]));
     let log = world.log.len();
@@ -201,9 +201,9 @@ fn old_members_have_the_session_timeouts_that_classic_groups_allow() {
     assert_eq!(world.log.len(), log);
 }
 
-/// A static member comes back, and before that is committed the group changes its protocol.
+/// The group migrates before a static member's rejoin is committed.
 #[test]
-fn the_answer_to_a_join_outlives_its_groups_protocol() {
+fn pending_join_response_survives_migration() {
     let mut world = World::new(&[("t", 2)]);
     let with_instance = |fresh| Join { instance_id: Some("i".into()), ..classic("", fresh, &[]) };
     world.send_join(with_instance("a"));
@@ -218,9 +218,9 @@ fn the_answer_to_a_join_outlives_its_groups_protocol() {
     assert_eq!(world.classic_beat("b", back.generation), ErrorCode::REBALANCE_IN_PROGRESS);
 }
 
-/// The member was to give one of its partitions away, and has not heard of it.
+/// The member has not yet learned that it must revoke a partition.
 #[test]
-fn what_a_member_reads_stays_its_while_its_group_changes_its_protocol_twice() {
+fn ownership_survives_two_migrations() {
     let mut world = World::with_classic(None);
     world.ask(join("new", &["t"]));
     world.ask(beat("new", LEAVING));
@@ -229,9 +229,10 @@ fn what_a_member_reads_stays_its_while_its_group_changes_its_protocol_twice() {
     assert_eq!(assigned(&other).map(|of| of.len()), Some(0), "old reads both");
 }
 
-/// It stood still for longer than its session. Kafka's consumer joins again after this error, and ends after GROUP_ID_NOT_FOUND.
+/// The member's session expired. Kafka's consumer rejoins on this error, whereas GROUP_ID_NOT_FOUND
+/// is fatal.
 #[test]
-fn a_member_whose_group_has_changed_back_without_it_may_join_again() {
+fn expired_member_can_rejoin_downgraded_group() {
     let mut world = World::with_classic(None);
     let epoch = world.ask(join("new", &["t"])).member_epoch;
     let (generation, _) = world.old_goes_on(1, vec![0, 1]);
@@ -247,7 +248,7 @@ fn a_member_whose_group_has_changed_back_without_it_may_join_again() {
 
 /// The tombstones of the empty group are committed between its two requests.
 #[test]
-fn an_old_member_that_was_given_an_id_may_come_back_with_it() {
+fn pending_classic_member_can_join_with_its_id() {
     let mut world = World::new(&[("t", 2)]);
     world.ask(join("new", &["t"]));
     world.ask(beat("new", LEAVING));
@@ -262,9 +263,9 @@ fn an_old_member_that_was_given_an_id_may_come_back_with_it() {
     assert_eq!(world.classic_join("old", "", &[]).error, ErrorCode::NONE);
 }
 
-/// An older version of the broker does not know the consumer group, and its records stay where they are.
+/// An older broker ignores consumer group records and leaves them in the log.
 #[test]
-fn a_classic_group_that_was_written_later_takes_the_place_of_a_consumer_group() {
+fn later_classic_record_replaces_consumer_group() {
     let mut world = World::new(&[("t", 2)]);
     world.ask(join("ghost", &["t"]));
     world.log.extend(World::with_classic(None).log);

@@ -1,4 +1,4 @@
-//! Members with the classic protocol, as the tests of consumer groups need them.
+//! Test helpers for classic protocol members.
 
 use bytes::Bytes;
 use protocol::messages::consumer_protocol_assignment::TopicPartition;
@@ -12,7 +12,7 @@ use crate::record::encode;
 use crate::subscription::assignment_of;
 use crate::{Join, JoinAnswer, Leaving, State, Sync, SyncAnswer};
 
-/// Version 1 of a consumer's metadata says what it has.
+/// Encodes version 1 subscription metadata, which includes owned partitions.
 pub(super) fn metadata(owned: &[i32]) -> Bytes {
     let owned = Owned { topic: "t".into(), partitions: owned.to_vec() };
     let subscription = ConsumerProtocolSubscription {
@@ -105,7 +105,8 @@ impl World {
         self.coordinator.heartbeat(GROUP, (id, None), generation, now(self.now_ms))
     }
 
-    /// The only old member sends heartbeats, and joins again for as long as it is asked to; gives its generation, and what it reads then.
+    /// Heartbeats and rejoins until the classic member is stable. Returns its generation and
+    /// partitions.
     pub(super) fn old_goes_on(
         &mut self,
         mut generation: i32,
@@ -132,7 +133,7 @@ impl World {
         world
     }
 
-    /// The old member leaves; gives the number of the request.
+    /// Sends LeaveGroup for the classic member and returns the request number.
     pub(super) fn send_leave(&mut self) -> u32 {
         self.last_request += 1;
         let (who, at) = (self.last_request, self.now());

@@ -1,4 +1,4 @@
-//! Random members, topics and coordinators against the rules of the protocol.
+//! Randomized tests of the protocol's invariants.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,21 +13,20 @@ const TOPICS: [&str; 4] = ["a1", "a2", "b1", "b2"];
 const MAX_MEMBERS: usize = 6;
 const SEEDS: u64 = 100;
 
-/// A consumer as Kafka's client behaves.
+/// A model of Kafka's consumer.
 #[derive(Debug, Clone, Default)]
 struct Client {
     id: Str,
     instance: Option<Str>,
     topics: Vec<&'static str>,
-    /// The first letter of topics that it wants besides.
+    /// The topic prefix of the regex subscription.
     prefix: Option<&'static str>,
     epoch: i32,
-    /// What it was told to read, and what it reads: it takes its time.
+    /// The latest assignment, which the client applies with a delay.
     assigned: Partitions,
     reads: Partitions,
-    /// Whether the coordinator may not know everything about it.
+    /// Whether the next heartbeat must be a full request.
     says_all: bool,
-    /// The subscription that it has sent.
     sent: (Vec<&'static str>, Option<&'static str>),
     waits_for: Option<u32>,
 }
@@ -37,7 +36,7 @@ impl Client {
         let mut request = has(&self.id, self.epoch, &self.reads);
         request.instance_id = self.instance.clone();
         if self.says_all {
-            // Others may get what it does not say that it has, so it waits to be told once more.
+            // Unreported partitions may be reassigned, so wait for a new assignment.
             self.assigned = self.reads.clone();
         } else if self.assigned != self.reads {
             request.topic_partitions = None;
@@ -67,7 +66,7 @@ impl Client {
             ErrorCode::FENCED_MEMBER_EPOCH
             | ErrorCode::UNKNOWN_MEMBER_ID
             | ErrorCode::GROUP_ID_NOT_FOUND => self.gives_up(),
-            // Of a static member whose place was taken, or is not free yet.
+            // The instance id is fenced or not yet released.
             ErrorCode::UNRELEASED_INSTANCE_ID | ErrorCode::FENCED_INSTANCE_ID => self.gives_up(),
             other => panic!("{}", other.name()),
         }
@@ -128,7 +127,7 @@ impl Run {
             (28..45, _) => self.world.commit_log(),
             (45..55, _) => self.world.pass(self.random.u64(1..400)),
             (55..60, _) => self.match_topics(),
-            // It reads what it was told, from now on.
+            // Apply the assignment.
             (60..75, Some(client)) => {
                 let client = &mut self.clients[client];
                 client.reads = client.assigned.clone();
@@ -150,7 +149,7 @@ impl Run {
         self.clients.push(Client { id, instance, topics, prefix, says_all, ..Client::default() });
     }
 
-    /// For good; or a static member restarts under another id.
+    /// Leaves permanently, or restarts a static member with a new id.
     fn leave(&mut self, client: usize) {
         let client = self.clients.swap_remove(client);
         let returns = client.instance.is_some() && self.random.bool();
@@ -164,7 +163,7 @@ impl Run {
 
     fn beat(&mut self, client: usize) {
         if self.clients[client].waits_for.is_some() {
-            // Its time is up, or the connection is lost.
+            // Simulate a timeout or a disconnect.
             if self.random.u8(..) < 60 {
                 (self.clients[client].waits_for, self.clients[client].says_all) = (None, true);
             }
@@ -174,7 +173,7 @@ impl Run {
         self.clients[client].waits_for = Some(self.send(request));
     }
 
-    /// A request that is refused at once changes nothing.
+    /// Sends a heartbeat and asserts that an immediate rejection has no effect.
     fn send(&mut self, request: ConsumerGroupHeartbeatRequest) -> u32 {
         let (before, end) = (self.world.group().cloned(), self.world.log.len());
         let id = self.world.send(request);
@@ -219,7 +218,7 @@ impl Run {
             };
             client.waits_for = None;
             client.takes(&answer);
-            // What it was told is committed, unless it is out of the group again.
+            // The response must be committed, unless the member has since been removed.
             let shown = self.world.coordinator.cell(GROUP).and_then(|cell| cell.consumer_group());
             let member = shown.and_then(|group| group.members.get(&client.id));
             if let Some(member) = member.filter(|_| answer.error_code == 0) {
@@ -245,7 +244,7 @@ impl Run {
         }
     }
 
-    /// Nothing changes any more: everybody gets a balanced share and keeps it.
+    /// Asserts that the group converges on a stable, balanced assignment.
     fn end(&mut self) {
         self.world.refusal = None;
         for _ in 0..30 {
@@ -299,7 +298,7 @@ impl Run {
 }
 
 #[test]
-fn random_groups_follow_the_rules() {
+fn random_groups_preserve_invariants() {
     for seed in 0..SEEDS {
         let run = std::panic::AssertUnwindSafe(|| {
             let mut run = Run::new(seed);

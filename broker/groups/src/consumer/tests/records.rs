@@ -1,4 +1,4 @@
-//! Kafka's formats.
+//! Tests for Kafka's record formats.
 
 use bytes::Bytes;
 use protocol::{Str, Uuid};
@@ -69,7 +69,7 @@ fn everything_round_trips() {
 }
 
 #[test]
-fn keys_and_values_have_kafkas_bytes() {
+fn encoding_matches_kafka() {
     let (key, value) = record::write(&"g".into(), &Change::Group(Some((3, 0)))).unwrap();
     assert_eq!(&key[..], b"\0\x03\0\x01g");
     assert_eq!(value.as_deref(), Some(&b"\0\0\0\0\0\x03\0"[..]));
@@ -82,7 +82,7 @@ fn keys_and_values_have_kafkas_bytes() {
     assert_eq!(value.as_deref(), Some(&want[..]));
 }
 
-/// Kafka 4.0 did not say in which epoch a partition was assigned.
+/// Kafka 4.0 stored no assignment epochs.
 #[test]
 fn older_records_are_read() {
     let mut value = b"\0\0\0\0\0\x04\0\0\0\x03\0\x02".to_vec();
@@ -117,9 +117,9 @@ impl Topics for Two {
     }
 }
 
-/// Values of the library that Kafka 4.3 makes them with.
+/// The expected values come from the hash library used by Kafka 4.3.
 #[test]
-fn the_hash_of_topics_is_kafkas() {
+fn metadata_hash_matches_kafka() {
     let hash = |names: &[&'static str]| {
         let names: Vec<Str> = names.iter().map(|name| Str::from(*name)).collect();
         topics::hash(names.iter(), &Two)

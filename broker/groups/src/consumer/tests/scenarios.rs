@@ -1,4 +1,4 @@
-//! What happens in a group, step by step.
+//! Consumer group scenarios.
 
 use std::sync::Arc;
 
@@ -82,7 +82,7 @@ impl World {
 }
 
 #[test]
-fn partitions_are_given_back_before_others_get_them() {
+fn revokes_partitions_before_reassigning() {
     let world = World::with_two();
     let group = world.coordinator.describe_consumers(&GROUP.into());
     assert_eq!((&*group.group_state, &*group.assignor_name), ("Stable", "uniform"));
@@ -94,12 +94,12 @@ fn partitions_are_given_back_before_others_get_them() {
 }
 
 #[test]
-fn an_answer_that_was_lost_is_given_again() {
+fn resends_lost_response() {
     let mut world = World::with_two();
-    // The answer to a join.
+    // A lost join response.
     let again = world.ask(join("a", &["t"]));
     assert_eq!((again.member_epoch, assigned(&again)), (2, Some(world.reads("a"))));
-    // One with a new epoch: the member comes with the one before.
+    // A lost epoch bump: the member retries with the previous epoch.
     world.put_topic("t", 6);
     let (a, b) = (world.reads("a"), world.reads("b"));
     assert_eq!(world.ask(beat("a", 2)).member_epoch, 3);
@@ -113,7 +113,7 @@ fn an_answer_that_was_lost_is_given_again() {
 }
 
 #[test]
-fn members_that_are_silent_or_do_not_give_back_are_taken_out() {
+fn removes_members_on_session_or_rebalance_timeout() {
     let mut world = World::with_two();
     world.pass(900);
     world.ask(beat("a", 2));
@@ -122,7 +122,7 @@ fn members_that_are_silent_or_do_not_give_back_are_taken_out() {
     assert_eq!(world.error(beat("b", 2)), ErrorCode::UNKNOWN_MEMBER_ID);
     assert_eq!(world.ask(beat("a", 2)).member_epoch, 3);
     assert_eq!(world.reads("a"), world.parts("t", &[0, 1, 2, 3]));
-    // It says that it lives, but not that it gave anything back.
+    // The member heartbeats but never acknowledges the revocation.
     world.ask(join("c", &["t"]));
     world.ask(beat("a", 3));
     world.pass(400);
@@ -133,9 +133,9 @@ fn members_that_are_silent_or_do_not_give_back_are_taken_out() {
     assert_eq!(world.reads("c"), world.parts("t", &[0, 1, 2, 3]));
 }
 
-/// What a member sends behind a request that waits is not read until that is answered.
+/// A pending request blocks later requests on the same connection.
 #[test]
-fn a_member_lives_while_its_request_waits() {
+fn pending_request_keeps_session_alive() {
     let mut world = World::new(&[("t", 1)]);
     let request = world.send(join("a", &["t"]));
     world.pass(5_000);
@@ -161,7 +161,7 @@ fn static_members_keep_their_partitions_over_a_restart() {
     let reads = world.reads("c");
     assert_eq!(reads.len(), 1);
 
-    // Its first answer was lost; it is no other member.
+    // The same member retries after a lost response.
     assert_eq!(world.error(with("i", join("c", &["t"]))), ErrorCode::NONE);
     assert_eq!(world.error(with("i", join("d", &["t"]))), ErrorCode::UNRELEASED_INSTANCE_ID);
     assert_eq!(world.error(with("j", beat("c", epoch))), ErrorCode::UNKNOWN_MEMBER_ID);
@@ -183,7 +183,7 @@ fn static_members_keep_their_partitions_over_a_restart() {
 }
 
 #[test]
-fn nothing_is_answered_before_it_is_committed() {
+fn responds_only_after_commit() {
     let mut world = World::new(&[("t", 2)]);
     let first = world.send(join("a", &["t"]));
     let again = world.send(join("a", &["t"]));
@@ -193,7 +193,7 @@ fn nothing_is_answered_before_it_is_committed() {
     assert_eq!(world.answer(first).map(|answer| answer.member_epoch), Some(1));
     assert_eq!(world.answer(again).map(|answer| answer.member_epoch), Some(1));
 
-    // Whom it does not concern need not wait.
+    // Unaffected members do not wait.
     let other = world.send(join("b", &["t"]));
     world.time_out();
     assert_eq!(world.answer(other).unwrap().error_code, ErrorCode::COORDINATOR_NOT_AVAILABLE.0);
@@ -202,7 +202,7 @@ fn nothing_is_answered_before_it_is_committed() {
 }
 
 #[test]
-fn what_cannot_be_written_has_not_happened() {
+fn rolls_back_failed_write() {
     let mut world = World::new(&[("t", 2)]);
     world.refusal = Some(ErrorCode::NOT_COORDINATOR);
     assert_eq!(world.error(join("a", &["t"])), ErrorCode::NOT_COORDINATOR);
@@ -218,7 +218,7 @@ fn what_cannot_be_written_has_not_happened() {
 }
 
 #[test]
-fn the_next_coordinator_goes_on() {
+fn group_survives_failover() {
     let mut world = World::with_two();
     let before = world.group().cloned();
     world.fail_over(world.log.len());
@@ -230,7 +230,7 @@ fn the_next_coordinator_goes_on() {
 }
 
 #[test]
-fn groups_follow_their_topics() {
+fn topic_changes_update_assignment() {
     let mut world = World::new(&[("t", 1)]);
     world.ask(join("a", &["t", "later"]));
     world.put_topic("other", 3);
@@ -240,7 +240,7 @@ fn groups_follow_their_topics() {
     world.put_topic("later", 1);
     assert_eq!(world.ask(beat("a", 2)).member_epoch, 3);
     assert_eq!(world.reads("a").len(), 2);
-    // Another topic of the same name.
+    // Recreate the topic.
     let old = world.reads("a");
     world.put_topic("t", 0);
     world.put_topic("t", 1);
@@ -252,7 +252,7 @@ fn groups_follow_their_topics() {
 }
 
 #[test]
-fn several_changes_make_one_new_target() {
+fn coalesces_changes_into_one_target() {
     let mut world = World::new(&[("t", 4)]);
     world.configs.all.assignment_interval_ms = 500;
     world.fail_over(0);
@@ -267,7 +267,7 @@ fn several_changes_make_one_new_target() {
     assert_eq!(world.group().unwrap().assignment_epoch, 3);
 }
 
-/// Late commits of a member that has given a partition away would take its new owner back.
+/// A late commit by the previous owner would rewind the new owner's offset.
 #[test]
 fn only_owners_commit() {
     let mut world = World::with_two();
@@ -275,7 +275,7 @@ fn only_owners_commit() {
     let (a, b) = (of(world.reads("a")), of(world.reads("b")));
     let table = [
         (("a", 2), a, 9, ErrorCode::NONE),
-        // It has not heard of its new epoch yet.
+        // The member has not received its new epoch yet.
         (("a", 1), a, 9, ErrorCode::NONE),
         (("a", 1), b, 9, ErrorCode::STALE_MEMBER_EPOCH),
         (("b", 1), b, 9, ErrorCode::STALE_MEMBER_EPOCH),
@@ -295,7 +295,7 @@ fn only_owners_commit() {
 }
 
 #[test]
-fn requests_that_make_no_sense_are_refused() {
+fn rejects_invalid_requests() {
     let mut world = World::new(&[("t", 4)]);
     world.configs.all.max_size = 1;
     world.fail_over(0);
@@ -368,7 +368,7 @@ fn a_group_is_deleted_with_its_records() {
     assert!(world.coordinator.cell(GROUP).is_none());
 }
 
-/// A partition refuses batches that are too large, and then the group would never get an assignment.
+/// An oversized batch would be rejected, and the group would never get an assignment.
 #[test]
 fn a_large_target_is_written_in_several_batches() {
     let mut world = World::new(&[("t", 60_000)]);
@@ -382,9 +382,9 @@ fn a_large_target_is_written_in_several_batches() {
     world.check_log();
 }
 
-/// The log may end between the batches of a large decision, such as when thousands of members are gone at once.
+/// The log may end between the batches of a large update, such as a mass expiry.
 #[test]
-fn who_is_left_gets_everything_although_only_the_first_records_of_a_decision_are_written() {
+fn reassigns_after_partially_written_update() {
     let mut world = World::new(&[("t", 6)]);
     // Three tombstones of each member.
     let others: Vec<String> = (0..12).map(|n| format!("{n}{}", "x".repeat(20_000))).collect();
@@ -412,9 +412,9 @@ fn who_is_left_gets_everything_although_only_the_first_records_of_a_decision_are
     }
 }
 
-/// It is long past giving partitions back.
+/// The revocation timeout no longer applies to it.
 #[test]
-fn a_static_member_that_is_away_keeps_its_place_over_a_failover() {
+fn offline_static_member_survives_failover() {
     let mut world = World::new(&[("t", 4)]);
     let with = |request| ConsumerGroupHeartbeatRequest { instance_id: Some("i".into()), ..request };
     world.ask(with(join("a", &["t"])));

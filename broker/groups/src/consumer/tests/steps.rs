@@ -1,4 +1,4 @@
-//! Each step of a member towards its target.
+//! Tests for reconciliation steps.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ fn partitions(of: &[i32]) -> Partitions {
     if of.is_empty() { Partitions::new() } else { [(TOPIC, of.iter().copied().collect())].into() }
 }
 
-/// Of one topic, each with its epoch.
+/// Builds one topic's partitions with their assignment epochs.
 fn owned(of: &[(i32, i32)]) -> Owned {
     if of.is_empty() { Owned::new() } else { [(TOPIC, of.iter().copied().collect())].into() }
 }
@@ -27,9 +27,9 @@ struct Case<'a> {
     from: At<'a>,
     /// Epoch and partitions.
     target: (i32, &'a [i32]),
-    /// What the member says that it has.
+    /// Partitions reported by the member.
     says: Option<&'a [i32]>,
-    /// What others still have.
+    /// Partitions still owned by other members.
     taken: &'a [i32],
     to: Option<At<'a>>,
 }
@@ -152,7 +152,7 @@ const CASES: &[Case<'_>] = &[
 ];
 
 #[test]
-fn a_member_goes_towards_its_target() {
+fn member_converges_on_target() {
     for case in CASES {
         let at = |(epoch, state, assigned, revoking): At<'_>, previous_epoch| Progress {
             epoch,
@@ -179,7 +179,7 @@ fn a_member_goes_towards_its_target() {
 
 /// A member that changes its subscription would otherwise read a topic until there is a new target.
 #[test]
-fn topics_that_a_member_does_not_want_any_more_are_taken_back_at_once() {
+fn revokes_unsubscribed_topics_immediately() {
     let mut progress = Progress { epoch: 2, previous_epoch: 1, ..Progress::default() };
     progress.assigned = [(TOPIC, [(0, 1)].into()), (OTHER, [(0, 1)].into())].into();
     let target: Partitions = [(TOPIC, [0].into()), (OTHER, [0].into())].into();

@@ -26,7 +26,6 @@ const CLASSIC: GroupSettings = GroupSettings {
     max_size: 10,
 };
 
-/// The topics of a cluster.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Cluster {
     topics: BTreeMap<Str, Topic>,
@@ -54,11 +53,10 @@ pub(crate) struct World {
     pub(crate) coordinator: Coordinator<u32>,
     pub(crate) log: Vec<KeyValue>,
     pub(crate) committed: usize,
-    /// Where the batches of the present leader end.
+    /// End offsets of the current leader's batches.
     pub(crate) ends: Vec<usize>,
-    /// Appended writes with the ends of their records.
+    /// Pending writes and their end offsets.
     open: VecDeque<(WriteId, usize)>,
-    /// What the next append is refused with.
     pub(crate) refusal: Option<ErrorCode>,
     pub(crate) answers: BTreeMap<u32, Answer>,
     pub(crate) questions: Vec<Vec<Str>>,
@@ -83,7 +81,7 @@ pub(crate) fn settings() -> ConsumerSettings {
     }
 }
 
-/// The id that a topic has which is created at this offset of the metadata log.
+/// Derives a topic id from its creation offset in the metadata log.
 fn topic_id(offset: i64) -> Uuid {
     Uuid::from_random((offset as u128) << 64 | 1)
 }
@@ -117,7 +115,7 @@ impl World {
         now(self.now_ms)
     }
 
-    /// Creates a topic, or gives it other partitions; without any it is deleted.
+    /// Creates or resizes a topic. Zero partitions deletes it.
     pub(crate) fn put_topic(&mut self, name: &str, partitions: i32) {
         self.cluster.offset += 1;
         let offset = self.cluster.offset;
@@ -145,7 +143,7 @@ impl World {
         self.cluster.topics[topic].partitions as usize
     }
 
-    /// Another broker leads the partition; it has so many of its records.
+    /// Fails over to a leader that has the first `kept` records.
     pub(crate) fn fail_over(&mut self, kept: usize) {
         self.log.truncate(kept);
         self.committed = kept;
@@ -183,7 +181,6 @@ impl World {
         }
     }
 
-    /// The replicas have everything.
     pub(crate) fn commit_log(&mut self) {
         while let Some((write, end)) = self.open.pop_front() {
             self.committed = end;
@@ -193,7 +190,7 @@ impl World {
         }
     }
 
-    /// The time for the oldest write is up; it may be committed yet.
+    /// Times out the oldest write, which may still be committed.
     pub(crate) fn time_out(&mut self) {
         if let Some((write, _)) = self.open.pop_front() {
             let late = Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
@@ -202,7 +199,7 @@ impl World {
         }
     }
 
-    /// Time goes on; every deadline is kept at its moment.
+    /// Advances the clock, firing each timer at its deadline.
     pub(crate) fn pass(&mut self, ms: u64) {
         let until = self.now_ms + ms;
         while let Some((at_ms, group)) = self.wakes.first().cloned().filter(|(at, _)| *at <= until)
@@ -215,7 +212,7 @@ impl World {
         self.now_ms = until;
     }
 
-    /// Sends a heartbeat; gives its number.
+    /// Sends a heartbeat and returns its request number.
     pub(crate) fn send(&mut self, request: ConsumerGroupHeartbeatRequest) -> u32 {
         self.last_request += 1;
         let beat = ConsumerHeartbeat {
@@ -251,12 +248,12 @@ impl World {
         ErrorCode(self.ask(request).error_code)
     }
 
-    /// The group as decisions are made with it.
+    /// Returns the group's latest state.
     pub(crate) fn group(&self) -> Option<&ConsumerGroup> {
         self.coordinator.cell(GROUP)?.latest()
     }
 
-    /// The group as the log says, and as far as it is committed.
+    /// Checks the latest and committed states against the log.
     pub(crate) fn check_log(&self) {
         let read = |log: &[KeyValue]| replay(log).finish::<u32>(self.now()).cells.remove(GROUP);
         let latest = read(&self.log);
@@ -275,7 +272,6 @@ pub(crate) fn replay(log: &[KeyValue]) -> Replay {
     replay
 }
 
-/// The first heartbeat of a member.
 pub(crate) fn join(id: &str, topics: &[&str]) -> ConsumerGroupHeartbeatRequest {
     ConsumerGroupHeartbeatRequest {
         group_id: GROUP.into(),
@@ -287,7 +283,7 @@ pub(crate) fn join(id: &str, topics: &[&str]) -> ConsumerGroupHeartbeatRequest {
     }
 }
 
-/// A heartbeat that says nothing new.
+/// Builds a heartbeat without changes.
 pub(crate) fn beat(id: &str, epoch: i32) -> ConsumerGroupHeartbeatRequest {
     ConsumerGroupHeartbeatRequest {
         group_id: GROUP.into(),
@@ -298,7 +294,7 @@ pub(crate) fn beat(id: &str, epoch: i32) -> ConsumerGroupHeartbeatRequest {
     }
 }
 
-/// One that says what its member has.
+/// Builds a heartbeat that reports owned partitions.
 pub(crate) fn has(id: &str, epoch: i32, owned: &Partitions) -> ConsumerGroupHeartbeatRequest {
     let topics = owned.iter().map(|(topic, of)| TopicPartitions {
         topic_id: *topic,

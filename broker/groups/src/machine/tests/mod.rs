@@ -5,7 +5,6 @@ use std::collections::HashMap;
 
 use super::*;
 
-/// A group, a clock and the answers so far.
 struct World {
     group: Group,
     settings: GroupSettings,
@@ -13,7 +12,7 @@ struct World {
     next: RequestId,
     joined: HashMap<RequestId, JoinAnswer>,
     synced: HashMap<RequestId, SyncAnswer>,
-    /// Writes that are under way.
+    /// In-flight writes.
     writes: Vec<Persist>,
 }
 
@@ -124,7 +123,7 @@ impl World {
         code
     }
 
-    /// The oldest write ends.
+    /// Completes the oldest write.
     fn written(&mut self, result: Result<(), ErrorCode>) {
         let write = self.writes.remove(0);
         let mut out = Vec::new();
@@ -132,7 +131,7 @@ impl World {
         self.take(out);
     }
 
-    /// Time goes on; deadlines are kept at their moment, as the coordinator does.
+    /// Advances the clock, firing each timer at its deadline.
     fn pass(&mut self, ms: u64) {
         let until = self.now_ms + ms;
         while let Some(at) = self.group.next_deadline().filter(|at| *at <= until) {
@@ -152,7 +151,7 @@ impl World {
         !self.joined.contains_key(&id) && !self.synced.contains_key(&id)
     }
 
-    /// Members of these instances (static) in a Stable group, in that order; the first one leads.
+    /// Creates a Stable group of static members, led by the first.
     fn stable(instances: &[&str]) -> (World, Vec<Str>) {
         let mut world = World::new(50);
         let requests: Vec<_> =
@@ -174,7 +173,6 @@ impl World {
     }
 }
 
-/// How a member joins.
 #[derive(Clone, Copy)]
 struct Joining<'a> {
     id: &'a str,

@@ -1,4 +1,4 @@
-//! Members that do anything at any time, with the invariants checked after every step.
+//! Randomized tests that check the invariants after every step.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -7,7 +7,6 @@ use super::*;
 const STEPS: usize = 400;
 const SEEDS: u64 = 300;
 
-/// What a client knows.
 #[derive(Debug, Default, Clone)]
 struct Client {
     instance: Option<String>,
@@ -15,7 +14,7 @@ struct Client {
     generation: i32,
     join: Option<RequestId>,
     sync: Option<RequestId>,
-    /// Who is in the generation that it leads.
+    /// The members of the generation that this client leads.
     leads: Vec<Str>,
 }
 
@@ -24,7 +23,7 @@ struct Run {
     rng: fastrand::Rng,
     clients: Vec<Client>,
     requests: Vec<RequestId>,
-    /// Generation → leader that was told the members.
+    /// The leader that received the member list, by generation.
     leaders: BTreeMap<i32, Str>,
     last_generation: i32,
 }
@@ -56,7 +55,7 @@ impl Run {
             6..=10 => self.sync(i),
             11 | 12 => drop(self.heartbeat(i)),
             13 => self.leave(i),
-            // The process died and comes back knowing nothing.
+            // The process restarts and loses its state.
             14 => self.forget(i),
             15..=17 if !self.world.writes.is_empty() => {
                 let fails = self.rng.u32(..10) == 0;
@@ -121,7 +120,7 @@ impl Run {
         self.clients[i] = Client { instance, ..Client::default() };
     }
 
-    /// Clients read their answers.
+    /// Delivers responses to the clients.
     fn learn(&mut self) {
         for client in &mut self.clients {
             if let Some(answer) = client.join.and_then(|id| self.world.joined.get(&id)) {
@@ -194,7 +193,7 @@ impl Run {
         assert!(generations.len() <= 1, "assignments of several generations: {group:?}");
     }
 
-    /// After long enough nobody waits any more.
+    /// Asserts that all requests eventually complete.
     fn settle(&mut self) {
         while !self.world.writes.is_empty() {
             self.world.written(Ok(()));
@@ -211,7 +210,7 @@ impl Run {
 }
 
 #[test]
-fn whatever_members_do_the_invariants_hold() {
+fn random_requests_preserve_invariants() {
     let mut generations = 0;
     for seed in 0..SEEDS {
         let outcome = std::panic::catch_unwind(|| {

@@ -33,7 +33,7 @@ fn two_members_join_sync_and_become_stable() {
 }
 
 #[test]
-fn a_new_member_must_come_back_with_its_id() {
+fn new_member_must_rejoin_with_its_id() {
     let mut world = World::new(0);
     let first = world.join(Joining { require_id: true, ..Joining::new("") });
     let answer = world.answer(first).clone();
@@ -51,7 +51,7 @@ fn a_new_member_must_come_back_with_its_id() {
 }
 
 #[test]
-fn a_rebalance_waits_for_pending_members_only_as_long_as_their_session() {
+fn rebalance_waits_for_pending_members_until_session_timeout() {
     let (mut world, ids) = World::stable(&["a"]);
     let pending =
         world.join(Joining { require_id: true, session_timeout_ms: 50, ..Joining::new("") });
@@ -63,7 +63,7 @@ fn a_rebalance_waits_for_pending_members_only_as_long_as_their_session() {
 }
 
 #[test]
-fn refused_joins() {
+fn rejects_invalid_joins() {
     let table = [
         (Joining { session_timeout_ms: 9, ..Joining::new("") }, ErrorCode::INVALID_SESSION_TIMEOUT),
         (
@@ -94,7 +94,7 @@ fn refused_joins() {
 }
 
 #[test]
-fn a_full_group_takes_nobody_but_its_members() {
+fn full_group_rejects_new_members() {
     let (mut world, ids) = World::stable(&["a", "b", "c", "d"]);
     let fifth = world.join(Joining::new(""));
     assert_eq!(world.answer(fifth).error, ErrorCode::GROUP_MAX_SIZE_REACHED);
@@ -106,7 +106,7 @@ fn a_full_group_takes_nobody_but_its_members() {
 }
 
 #[test]
-fn the_protocol_that_most_members_prefer_is_chosen_among_those_all_support() {
+fn selects_most_preferred_common_protocol() {
     let mut world = World::new(10);
     let ids = [
         world.join(Joining { protocols: &["sticky", "range", "only-mine"], ..Joining::new("") }),
@@ -120,7 +120,7 @@ fn the_protocol_that_most_members_prefer_is_chosen_among_those_all_support() {
 }
 
 #[test]
-fn a_member_that_is_not_heard_of_is_taken_out() {
+fn removes_member_on_session_timeout() {
     let (mut world, ids) = World::stable(&["a", "b"]);
     for _ in 0..4 {
         world.pass(400);
@@ -135,7 +135,7 @@ fn a_member_that_is_not_heard_of_is_taken_out() {
 }
 
 #[test]
-fn members_that_do_not_join_in_time_are_dropped_but_static_ones_wait_for_their_session() {
+fn rebalance_timeout_removes_only_dynamic_members() {
     let mut world = World::new(0);
     let a = world.join(Joining::new(""));
     let a = world.answer(a).member_id.clone();
@@ -158,7 +158,7 @@ fn members_that_do_not_join_in_time_are_dropped_but_static_ones_wait_for_their_s
 }
 
 #[test]
-fn who_does_not_sync_in_time_is_dropped() {
+fn removes_member_on_sync_timeout() {
     let mut world = World::new(20);
     let a = world.join(Joining { session_timeout_ms: 5000, ..Joining::new("") });
     let b = world.join(Joining { session_timeout_ms: 5000, ..Joining::new("") });
@@ -174,7 +174,7 @@ fn who_does_not_sync_in_time_is_dropped() {
 }
 
 #[test]
-fn a_leader_or_a_changed_subscription_starts_a_rebalance_others_get_the_generation_they_missed() {
+fn rejoin_rebalances_only_for_leader_or_changed_subscription() {
     let (mut world, ids) = World::stable(&["a", "b"]);
     let missed = world.join(Joining::new(&ids[1]).instance("b"));
     assert_eq!(world.answer(missed).generation, 1);
@@ -191,7 +191,7 @@ fn a_leader_or_a_changed_subscription_starts_a_rebalance_others_get_the_generati
 }
 
 #[test]
-fn a_static_member_comes_back_without_a_rebalance() {
+fn static_member_rejoins_without_rebalance() {
     let (mut world, ids) = World::stable(&["a", "b"]);
     let follower = world.join(Joining::new("").instance("b"));
     world.written(Ok(()));
@@ -218,9 +218,8 @@ fn a_static_member_comes_back_without_a_rebalance() {
     assert!(older.members.is_empty() && world.group.state() == State::Stable);
 }
 
-/// Such as a new version of a program that reads one topic more.
 #[test]
-fn a_static_member_that_comes_back_with_other_topics_starts_a_rebalance() {
+fn static_rejoin_with_new_topics_triggers_rebalance() {
     // Version 0 of a consumer's subscription.
     let with = |metadata| Joining { metadata, ..Joining::new("").instance("a") };
     let (one, other) = ("\0\0\0\0\0\x01\0\x01t\0\0\0\0", "\0\0\0\0\0\x01\0\x01u\0\0\0\0");
@@ -240,10 +239,11 @@ fn a_static_member_that_comes_back_with_other_topics_starts_a_rebalance() {
     assert_eq!(world.group.state(), State::CompletingRebalance);
 }
 
-/// It was to give up partition 1 and to join again, and has forgotten that: until somebody assigns anew nobody reads that partition.
+/// The member restarted before revoking partition 1, which has no consumer until a rebalance.
 #[test]
-fn a_static_member_that_comes_back_before_it_gave_partitions_up_starts_a_rebalance() {
-    // Version 1 of a consumer's subscription, with partitions 0 and 1 of `t` or without any, and an assignment of partition 0.
+fn static_rejoin_with_pending_revocation_triggers_rebalance() {
+    // Version 1 of a consumer's subscription, with partitions 0 and 1 of `t` or without any, and an
+    // assignment of partition 0.
     let kept = "\0\x01\0\0\0\x01\0\x01t\0\0\0\0\0\0\0\x01\0\x01t\0\0\0\x02\0\0\0\0\0\0\0\x01";
     let nothing = "\0\x01\0\0\0\x01\0\x01t\0\0\0\0\0\0\0\0";
     let assignment = "\0\0\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\0\0\0\0\0";
@@ -262,9 +262,9 @@ fn a_static_member_that_comes_back_before_it_gave_partitions_up_starts_a_rebalan
     }
 }
 
-/// It was told of another one by the consumer group that this one has been.
+/// The member received a different protocol before the group was downgraded.
 #[test]
-fn a_member_that_syncs_during_a_rebalance_joins_again_whatever_its_protocol_is() {
+fn sync_during_rebalance_requests_rejoin_regardless_of_protocol() {
     let (mut world, ids) = World::stable(&["a", "b"]);
     world.leave(&ids[0], None);
     let sync = Sync {
@@ -282,7 +282,7 @@ fn a_member_that_syncs_during_a_rebalance_joins_again_whatever_its_protocol_is()
 }
 
 #[test]
-fn a_write_that_fails_starts_over() {
+fn failed_write_triggers_rebalance() {
     let mut world = World::new(0);
     let a = world.join(Joining::new(""));
     let a = world.answer(a).member_id.clone();
@@ -295,7 +295,7 @@ fn a_write_that_fails_starts_over() {
 }
 
 #[test]
-fn an_assignment_that_becomes_durable_too_late_is_not_handed_out() {
+fn discards_assignment_persisted_too_late() {
     let mut world = World::new(0);
     let a = world.join(Joining::new(""));
     let a = world.answer(a).member_id.clone();
@@ -310,7 +310,7 @@ fn an_assignment_that_becomes_durable_too_late_is_not_handed_out() {
 }
 
 #[test]
-fn leaving() {
+fn handles_leave_group() {
     let (mut world, ids) = World::stable(&["a", "b"]);
     let table = [
         ("nobody", None, ErrorCode::UNKNOWN_MEMBER_ID),
@@ -336,7 +336,7 @@ fn leaving() {
 }
 
 #[test]
-fn commits_are_for_members_of_this_generation_or_for_an_empty_group() {
+fn commit_requires_current_generation_or_empty_group() {
     let (mut world, ids) = World::stable(&["a"]);
     let now = world.now();
     let (a, instance) = (ids[0].clone(), Str::from("a"));
@@ -368,7 +368,7 @@ fn commits_are_for_members_of_this_generation_or_for_an_empty_group() {
 }
 
 #[test]
-fn a_group_that_was_written_down_goes_on_where_it_was() {
+fn restores_persisted_group() {
     let (world, ids) = World::stable(&["a", "b"]);
     let group = &world.group;
     let now = Now { monotonic_ms: 7, wall_ms: 9 };
@@ -386,7 +386,7 @@ fn a_group_that_was_written_down_goes_on_where_it_was() {
 }
 
 #[test]
-fn a_newcomer_is_not_waited_with_for_ever() {
+fn new_member_join_times_out() {
     let mut world = World::new(0);
     let patient = Joining { rebalance_timeout_ms: 1_000_000, ..Joining::new("") };
     let a = world.join(patient);
@@ -397,14 +397,14 @@ fn a_newcomer_is_not_waited_with_for_ever() {
     for _ in 0..(NEW_MEMBER_JOIN_TIMEOUT_MS / 500) {
         assert!(world.waits(newcomer));
         world.pass(500);
-        // It lives, but does not join.
+        // The member heartbeats but does not rejoin.
         assert_ne!(world.heartbeat(&a, 1), ErrorCode::UNKNOWN_MEMBER_ID);
     }
     assert_eq!(world.answer(newcomer).error, ErrorCode::UNKNOWN_MEMBER_ID);
 }
 
 #[test]
-fn a_member_whose_commit_waits_keeps_its_session() {
+fn pending_commit_keeps_session_alive() {
     let (mut world, ids) = World::stable(&["a", "b"]);
     let [waiting, silent] = &ids[..] else { panic!("{ids:?}") };
     let now = world.now();

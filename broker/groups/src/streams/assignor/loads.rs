@@ -4,18 +4,18 @@ use protocol::Str;
 
 use super::{Candidate, Thread};
 
-/// Tasks per thread, as a number that can be ordered.
+/// Returns tasks per thread as a sortable integer.
 pub(super) fn per_thread(tasks: usize, threads: usize) -> u64 {
     ((tasks as u64) << 32) / threads.max(1) as u64
 }
 
-/// How many copies of tasks members and processes have been given.
+/// The number of task replicas assigned to each member and process.
 pub(super) struct Loads {
-    /// By number.
+    /// Indexed by member.
     pub(super) members: Vec<(Thread, usize)>,
-    /// By number: its copies, and its members by theirs.
+    /// Each process's load and its members, ordered by load.
     pub(super) processes: Vec<(usize, BTreeSet<(usize, Thread)>)>,
-    /// The processes' numbers by their copies per thread.
+    /// Process indexes, ordered by load per thread.
     pub(super) order: BTreeSet<(u64, usize)>,
 }
 

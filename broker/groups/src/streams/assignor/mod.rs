@@ -1,9 +1,11 @@
-//! The sticky assignor: which member shall run which task. It takes O(n log n) for n copies of tasks and members.
+//! The sticky task assignor. Runs in O(n log n) for n task replicas and members.
 //!
-//! - The numbers of members' active tasks differ by one at most; those with one more are spread over the processes by their threads.
+//! - Members' active task counts differ by at most one. Extra tasks are spread over processes by
+//!   thread count.
 //! - Within that, an active task stays where it is, or else goes to a process that has its state.
-//! - Each stateful task gets as many standby copies as are wanted and other processes exist. A copy stays where the state is, unless
-//!   that member has more than its share and another has less; new ones go to the processes with the least to do.
+//! - Each stateful task gets the configured number of standbys, if there are enough processes. A
+//!   standby stays with its state unless its member is above quota and another is below. New
+//!   standbys go to the least loaded processes.
 
 mod loads;
 mod room;
@@ -17,15 +19,14 @@ use super::task::{Role, TaskId, Tasks};
 use loads::Loads;
 use room::Room;
 
-/// A member that tasks can be given to.
 #[derive(Debug)]
 pub(super) struct Candidate<'a> {
     pub(super) process: &'a Str,
-    /// What it was to have until now.
+    /// The previous target assignment.
     pub(super) target: &'a Tasks,
 }
 
-/// The tasks of each candidate, in their order.
+/// Returns each candidate's tasks, in input order.
 pub(super) fn assign(stages: &[Stage], members: &[Candidate<'_>], replicas: usize) -> Vec<Tasks> {
     if members.is_empty() {
         return Vec::new();
@@ -47,20 +48,19 @@ pub(super) fn assign(stages: &[Stage], members: &[Candidate<'_>], replicas: usiz
     targets
 }
 
-/// A member by its number and that of its process.
+/// A member index and its process index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Thread {
     member: usize,
     process: usize,
 }
 
-/// A task while it is assigned.
 struct Placed {
     id: TaskId,
     is_stateful: bool,
-    /// Who had it, the active copy first.
+    /// Previous owners, active first.
     before: Vec<(Role, Thread)>,
-    /// Who gets it, the active copy first.
+    /// New owners, active first.
     copies: Vec<Thread>,
 }
 
@@ -95,7 +95,7 @@ fn tasks(stages: &[Stage], members: &[Candidate<'_>], loads: &Loads) -> Vec<Plac
 
 fn assign_active(tasks: &mut [Placed], loads: &mut Loads) {
     let mut room = Room::new(tasks, loads);
-    // Partition by partition: a member that has too many keeps some of each subtopology.
+    // Order by partition, so an overloaded member keeps tasks of every subtopology.
     let mut by_partition: Vec<&mut Placed> = tasks.iter_mut().collect();
     by_partition.sort_by_key(|task| task.id.partition);
     for task in by_partition {
@@ -107,7 +107,7 @@ fn assign_active(tasks: &mut [Placed], loads: &mut Loads) {
             |thread| if room.take(thread) { Some(thread) } else { room.take_in(thread.process) };
         task.copies.extend(before.find_map(near));
     }
-    // Subtopology by subtopology, to one member after the other: each gets some of each.
+    // Assign round-robin by subtopology, so every member gets tasks of each.
     let mut open = room.in_turns();
     for task in tasks.iter_mut() {
         if task.copies.is_empty() {
@@ -141,7 +141,8 @@ fn assign_standby(tasks: &mut [Placed], loads: &mut Loads, replicas: usize) {
     }
 }
 
-/// Where one more copy of a task goes. Its state moves to another process only for a member that has less than its share.
+/// Picks the member for the next standby. State moves to another process only for a member below
+/// its quota.
 fn next_standby(task: &Placed, loads: &Loads, share: usize) -> Option<Thread> {
     let before = task.before.iter().map(|(_, thread)| *thread);
     let mut before = before.filter(|thread| !task.is_in(thread.process));

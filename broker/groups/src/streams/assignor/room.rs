@@ -5,7 +5,7 @@ use super::loads::{Loads, per_thread};
 use super::{Placed, Thread};
 use crate::streams::task::Role;
 
-/// How many more active tasks members are to get, by process and member; none is 0.
+/// Remaining active task capacity by process and member. Zeros are not stored.
 pub(super) struct Room(BTreeMap<(usize, usize), usize>);
 
 impl Room {
@@ -17,7 +17,7 @@ impl Room {
             let counts = if *role == Role::Active { &mut had } else { &mut copied };
             *counts.entry(thread.member).or_default() += 1;
         }
-        // Of those that may have one more, the ones that have it already; then the ones that have most standby copies.
+        // For the extra task, prefer members that already have it, then those with most standbys.
         let claim = |thread: &Thread| {
             let count = |counts: &HashMap<usize, usize>| counts.get(&thread.member).copied();
             Reverse((count(&had).unwrap_or(0) > each, count(&copied)))
@@ -37,7 +37,7 @@ impl Room {
         Self(quotas.filter(|(_, quota)| *quota > 0).collect())
     }
 
-    /// Whether a member has room for one more, which it has taken then.
+    /// Reserves a slot on the member. Returns `false` if it is full.
     pub(super) fn take(&mut self, thread: Thread) -> bool {
         let key = (thread.process, thread.member);
         let Some(room) = self.0.get_mut(&key) else { return false };
@@ -54,7 +54,7 @@ impl Room {
         Some(Thread { member, process }).filter(|thread| self.take(*thread))
     }
 
-    /// All room that is left: each member once, then each that has more once again, and so on.
+    /// Yields the remaining slots round-robin.
     pub(super) fn in_turns(self) -> impl Iterator<Item = Thread> {
         let mut turns = Vec::new();
         for ((process, member), room) in self.0 {

@@ -23,7 +23,7 @@ fn in_processes(processes: impl IntoIterator<Item = usize>) -> Members {
     processes.into_iter().map(|process| (process.to_string().into(), Tasks::new())).collect()
 }
 
-/// Assigns anew, checks what always holds, and counts the active tasks that members have lost.
+/// Reassigns, checks the invariants and returns the number of active tasks moved.
 fn reassign(stages: &[Stage], members: &mut Members, replicas: usize) -> usize {
     let candidates: Vec<_> =
         members.iter().map(|(process, target)| Candidate { process, target }).collect();
@@ -53,7 +53,7 @@ fn reassign(stages: &[Stage], members: &mut Members, replicas: usize) -> usize {
     moved
 }
 
-/// How many copies members have beyond their share.
+/// Counts the replicas that members hold above their quota.
 fn excess(members: &Members) -> usize {
     let counts = members.iter().map(|(_, tasks)| tasks.len());
     let share = counts.clone().sum::<usize>().div_ceil(members.len());
@@ -65,7 +65,7 @@ fn active(tasks: &Tasks) -> usize {
 }
 
 #[test]
-fn subtopologies_and_processes_share_evenly() {
+fn balances_subtopologies_and_processes() {
     let mut members = in_processes([0, 1]);
     reassign(&stages(&[(2, false), (2, true)]), &mut members, 1);
     assert_eq!([names(&members[0].1), names(&members[1].1)], ["0_0 1_0 (1_1)", "0_1 1_1 (1_0)"]);
@@ -76,7 +76,7 @@ fn subtopologies_and_processes_share_evenly() {
 }
 
 #[test]
-fn the_task_of_a_member_that_has_gone_goes_to_its_standby() {
+fn departed_members_task_moves_to_standby() {
     for gone in 0..3 {
         let (stages, mut members) = (stages(&[(3, true)]), in_processes(0..3));
         reassign(&stages, &mut members, 1);

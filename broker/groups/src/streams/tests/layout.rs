@@ -10,7 +10,7 @@ use crate::streams::topology::Topology;
 
 type Names = &'static [&'static str];
 
-/// It reads source topics and repartition topics (with partitions of their own, or 0), and writes to repartition topics.
+/// Builds a subtopology. A repartition input has a fixed partition count or 0.
 fn reads(sources: Names, repartitioned: &[(&'static str, i32)], sinks: Names) -> Subtopology {
     Subtopology {
         source_topics: sources.iter().map(|name| (*name).into()).collect(),
@@ -41,7 +41,7 @@ fn topology(mut subtopologies: Vec<Subtopology>) -> Result<Topology, ErrorCode> 
     Topology::of_request(&Sent { epoch: 0, subtopologies }).map_err(|refusal| refusal.0)
 }
 
-/// The topics to create, or why the topology cannot run.
+/// Returns the topics to create, or the error.
 fn outcome(subtopologies: Vec<Subtopology>) -> String {
     let world = World::new(&[("two", 2), ("five", 5), ("huge", MAX_TASKS as i32 + 1)]);
     let layout = Layout::new(&topology(subtopologies).unwrap(), &world.cluster);
@@ -55,7 +55,7 @@ fn outcome(subtopologies: Vec<Subtopology>) -> String {
 }
 
 #[test]
-fn internal_topics_get_the_partitions_of_what_feeds_them_or_is_joined_with_them() {
+fn internal_topics_inherit_upstream_or_copartitioned_counts() {
     let (two, five) = (|| reads(&["two"], &[], &["r"]), || reads(&["five"], &[], &["s"]));
     let table = [
         (vec![reads(&[], &[("s", 0)], &[]), reads(&[], &[("r", 0)], &["s"]), two()], "r=2 s=2"),
@@ -92,7 +92,7 @@ fn internal_topics_get_the_partitions_of_what_feeds_them_or_is_joined_with_them(
 }
 
 #[test]
-fn topologies_that_could_never_run_are_refused() {
+fn rejects_invalid_topologies() {
     let with = |change: fn(&mut Subtopology)| {
         let mut of = joined(reads(&["two"], &[], &[]));
         change(&mut of);

@@ -1,4 +1,4 @@
-//! Requests that are small, and would cost much more than their size.
+//! Limits on small requests that would be expensive to process.
 
 use protocol::ErrorCode;
 use protocol::messages::streams_group_heartbeat_request::{TaskIds, Topology};
@@ -17,7 +17,7 @@ fn join_with_id_of(bytes: usize) -> Request {
 }
 
 #[test]
-fn a_topology_with_a_long_subtopology_id_is_refused() {
+fn rejects_topology_with_long_subtopology_id() {
     let mut world = ready(1);
     assert_eq!(world.refuses(join_with_id_of(256)), ErrorCode::STREAMS_INVALID_TOPOLOGY);
     let joined = world.accepts(join_with_id_of(255));
@@ -25,7 +25,7 @@ fn a_topology_with_a_long_subtopology_id_is_refused() {
 }
 
 #[test]
-fn tasks_with_a_long_subtopology_id_are_refused() {
+fn rejects_tasks_with_long_subtopology_id() {
     let mut world = ready(1);
     let epoch = world.accepts(join("a")).member_epoch;
     let long =
@@ -41,7 +41,7 @@ fn tasks_with_a_long_subtopology_id_are_refused() {
 }
 
 #[test]
-fn a_topology_that_reads_a_topic_twice_is_refused() {
+fn rejects_duplicate_input_topic() {
     let (count, split) = (0, 1);
     for request in [
         join_with(|of| of.subtopologies[split].source_topics.push("lines".into())),

@@ -37,7 +37,7 @@ impl World {
         self.outcome()
     }
 
-    /// How the write ends that request 0 has asked for.
+    /// Returns the result of request 0's write.
     fn outcome(&mut self) -> Result<(), ErrorCode> {
         self.commit_log();
         let Some(Answer::Written(result)) = self.answers.remove(&0) else { panic!("no answer") };
@@ -60,7 +60,7 @@ impl World {
 }
 
 #[test]
-fn an_older_epoch_commits_only_for_tasks_that_the_member_had_then() {
+fn stale_epoch_commits_only_previously_owned_tasks() {
     for (within, stale) in
         [(false, ErrorCode::STALE_MEMBER_EPOCH), (true, ErrorCode::ILLEGAL_GENERATION)]
     {
@@ -90,7 +90,7 @@ fn an_older_epoch_commits_only_for_tasks_that_the_member_had_then() {
 }
 
 #[test]
-fn offsets_of_input_topics_stay_until_the_group_has_been_empty_for_long() {
+fn input_offsets_expire_only_after_group_is_empty() {
     let mut world = ready(1);
     world.put_topic("other", 1);
     let a = world.accepts(join("a")).member_epoch;

@@ -1,4 +1,4 @@
-//! A group id that was another protocol's, or becomes it.
+//! Tests for reusing a group id across protocols.
 
 use bytes::Bytes;
 use protocol::ErrorCode;
@@ -8,7 +8,7 @@ use crate::consumer::tests::world as consumers;
 use crate::coordinator::Answer;
 use crate::{Join, Leaving};
 
-/// The protocols that the log and the coordinator know the group by.
+/// Returns the group's protocols in the log and the coordinator.
 fn protocols(world: &World) -> Vec<&'static str> {
     let read = replay(&world.log).finish::<u32>(world.now());
     let [logged, known] = [read.cells.get(GROUP), world.coordinator.cell(GROUP)].map(|cell| {
@@ -54,7 +54,7 @@ fn visit(world: &mut World, meanwhile: impl FnOnce(&mut World)) -> ErrorCode {
 }
 
 #[test]
-fn an_empty_group_takes_the_protocol_of_whoever_joins() {
+fn empty_group_adopts_protocol_of_next_member() {
     let mut world = ready(1);
     world.commits(("", -1), ("lines", 0), false).unwrap();
     let is_refused =

@@ -1,4 +1,4 @@
-//! Members that behave as Kafka Streams does, while answers are lost, writes fail and coordinators change.
+//! Randomized Kafka Streams clients with lost responses, failed writes and failovers.
 
 use std::collections::HashMap;
 
@@ -17,10 +17,10 @@ const STEPS: usize = 400;
 struct Client {
     id: String,
     epoch: i32,
-    /// It starts what it is given at once, and takes its time to stop what it is to give back.
+    /// Tasks start immediately but stop with a delay.
     running: Tasks,
     assigned: Tasks,
-    /// What it has last said that it runs, unless a request has failed since.
+    /// The last reported tasks, cleared when a request fails.
     reported: Option<Tasks>,
     waits_for: Option<u32>,
 }
@@ -62,7 +62,8 @@ impl Client {
     }
 }
 
-/// Of the clients that the group still counts on, no two run a task actively, and no two of one process have it.
+/// Asserts that, among current members, a task has one active owner and one replica per process at
+/// most.
 fn check_owners(world: &World, clients: &[Client]) {
     let Some(group) = world.shown() else { return };
     let (mut active, mut in_process) = (HashMap::new(), HashMap::new());
@@ -75,7 +76,7 @@ fn check_owners(world: &World, clients: &[Client]) {
     }
 }
 
-/// The log with only the last record of each key in its first part.
+/// Returns the log compacted up to `end`.
 fn compacted(log: &[KeyValue], end: usize, keeps_tombstones: bool) -> Vec<KeyValue> {
     let last: HashMap<_, _> =
         log[..end].iter().enumerate().map(|(at, (key, _))| (key, at)).collect();
@@ -119,7 +120,7 @@ fn step(world: &mut World, clients: &mut Vec<Client>, random: &mut Rng, number: 
 }
 
 #[test]
-fn no_task_runs_twice_and_all_run_in_the_end() {
+fn tasks_are_exclusive_and_eventually_assigned() {
     for seed in 0..SEEDS {
         eprintln!("seed {seed}");
         let (mut random, mut world, mut clients) = (Rng::with_seed(seed), ready(4), Vec::new());

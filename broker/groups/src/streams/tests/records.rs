@@ -1,9 +1,9 @@
 use super::support::*;
 use crate::streams::record;
 
-/// The bytes are written down from Kafka's schemas.
+/// The expected bytes are derived from Kafka's schemas.
 #[test]
-fn records_are_in_kafkas_bytes() {
+fn encoding_matches_kafka() {
     let mut world = ready(1);
     world.accepts(join("a"));
     let kinds: Vec<u8> = world.log.iter().map(|(key, _)| key[1]).collect();
@@ -17,7 +17,7 @@ fn records_are_in_kafkas_bytes() {
 }
 
 #[test]
-fn damaged_records_are_errors() {
+fn rejects_corrupt_records() {
     let mut world = ready(2);
     world.accepts(join("a"));
     let mut random = fastrand::Rng::with_seed(1);
@@ -27,7 +27,7 @@ fn damaged_records_are_errors() {
             assert!(record::read(key, Some(&value.slice(..end))).is_err());
             let mut changed = value.to_vec();
             changed[end] = random.u8(..);
-            // What can be read can be written.
+            // Any record that decodes must also encode.
             if let Ok(Some((id, change))) = record::read(key, Some(&changed.into())) {
                 record::write(&id, &change).unwrap();
             }

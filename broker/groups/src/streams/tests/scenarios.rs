@@ -41,7 +41,7 @@ fn tasks_run_when_all_topics_exist() {
 }
 
 #[test]
-fn a_task_is_given_back_before_another_member_gets_it() {
+fn revokes_task_before_reassigning() {
     let mut world = ready(2);
     world.configure(|settings| settings.standby_replicas = 1);
     let a = world.accepts(join("a"));
@@ -50,7 +50,7 @@ fn a_task_is_given_back_before_another_member_gets_it() {
     let revoke = world.accepts(beat("a", a.member_epoch));
     let kept = assigned(&revoke).unwrap();
     assert_eq!((names(&kept).as_str(), revoke.member_epoch), ("0_0 1_0", a.member_epoch));
-    // That answer was lost: the member says what it runs, and is told again.
+    // The response was lost. The member reports its tasks and receives it again.
     let again = world.accepts(runs("a", a.member_epoch, &assigned(&a).unwrap()));
     assert_eq!(assigned(&again), Some(kept.clone()));
     assert_eq!(assigned(&world.accepts(beat("b", b.member_epoch))), None);
@@ -58,7 +58,7 @@ fn a_task_is_given_back_before_another_member_gets_it() {
 
     let done = world.accepts(runs("a", a.member_epoch, &kept));
     assert_eq!(names(&assigned(&done).unwrap()), "0_0 1_0 (1_1)");
-    // So was this one.
+    // Another lost response.
     assert_eq!(world.accepts(runs("a", a.member_epoch, &kept)), done);
     assert_eq!(world.refuses(beat("a", a.member_epoch)), ErrorCode::FENCED_MEMBER_EPOCH);
     assert_eq!(world.refuses(beat("a", done.member_epoch + 1)), ErrorCode::FENCED_MEMBER_EPOCH);
@@ -68,7 +68,7 @@ fn a_task_is_given_back_before_another_member_gets_it() {
 }
 
 #[test]
-fn members_that_are_silent_or_keep_their_tasks_are_taken_out() {
+fn removes_members_on_session_or_rebalance_timeout() {
     let mut world = ready(2);
     let a = world.accepts(join("a"));
     let mut b = world.accepts(join("b"));
@@ -129,7 +129,7 @@ fn a_shutdown_reaches_all_members_until_the_group_is_empty() {
 }
 
 #[test]
-fn endpoints_are_sent_when_they_change_whoever_coordinates() {
+fn sends_endpoints_on_change_across_failover() {
     let mut world = ready(1);
     let at =
         |id, port| Request { user_endpoint: Some(Endpoint { host: "h".into(), port }), ..join(id) };
@@ -148,7 +148,7 @@ fn endpoints_are_sent_when_they_change_whoever_coordinates() {
 }
 
 #[test]
-fn an_answer_waits_for_its_records() {
+fn responds_only_after_commit() {
     let mut world = ready(1);
     world.refusal = Some(ErrorCode::NOT_COORDINATOR);
     assert_eq!(world.refuses(join("a")), ErrorCode::NOT_COORDINATOR);
@@ -161,7 +161,7 @@ fn an_answer_waits_for_its_records() {
 }
 
 #[test]
-fn requests_that_lack_something_are_refused() {
+fn rejects_incomplete_requests() {
     let mut world = ready(1);
     let tag = KeyValue { key: "k".into(), value: "v".repeat(20_000).into() };
     for request in [

@@ -1,4 +1,4 @@
-//! Requests of an application that counts words, for the world of the consumer groups' tests.
+//! Word count requests for the consumer group test harness.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ pub(super) type Response = StreamsGroupHeartbeatResponse;
 pub(super) const SESSION_MS: u64 = 1_000;
 pub(super) const REBALANCE_MS: u64 = 3_000;
 
-/// A world with these topics, whose streams groups assign at once.
+/// Creates a world with these topics and no assignment delay.
 pub(super) fn world_of(topics: &[(&'static str, i32)]) -> World {
     let mut world = World::new(topics);
     world.configure(|settings| {
@@ -41,7 +41,7 @@ impl World {
         self.coordinator.set_streams_configs(Arc::new(self.streams_configs.clone()));
     }
 
-    /// Sends a heartbeat; gives its number.
+    /// Sends a heartbeat and returns its request number.
     pub(super) fn send_streams(&mut self, request: Request) -> u32 {
         self.last_request += 1;
         let beat = StreamsHeartbeat { request, client_id: "c".into(), client_host: "/h".into() };
@@ -65,14 +65,14 @@ impl World {
         self.streams_answer(request).expect("an answer")
     }
 
-    /// As [`World::exchange`] for one that is accepted.
+    /// Like [`World::exchange`], but expects success.
     pub(super) fn accepts(&mut self, request: Request) -> Response {
         let response = self.exchange(request).response;
         assert_eq!(response.error_code, 0, "{:?}", response.error_message);
         response
     }
 
-    /// As [`World::exchange`] for one that changes nothing.
+    /// Like [`World::exchange`], but expects a rejection with no effect.
     pub(super) fn refuses(&mut self, request: Request) -> ErrorCode {
         let before = self.log.len();
         let error = ErrorCode(self.exchange(request).response.error_code);
@@ -80,12 +80,12 @@ impl World {
         error
     }
 
-    /// The group as it is shown.
+    /// Returns the committed group state.
     pub(super) fn shown(&self) -> Option<&StreamsGroup> {
         self.coordinator.cell(GROUP)?.streams_group()
     }
 
-    /// Memory is what the log says, and what is shown is what is committed.
+    /// Checks the latest and committed states against the log.
     pub(super) fn check_streams_log(&self) {
         let latest = self.coordinator.cell(GROUP).and_then(|cell| cell.latest_streams());
         assert_eq!(latest, self.read_back(&self.log).as_ref());

@@ -17,7 +17,7 @@ fn moving(change: PartitionChange) -> MetadataImage {
 }
 
 #[test]
-fn a_move_that_waits_for_an_unclean_election_is_not_under_way() {
+fn move_blocked_on_unclean_election_is_not_in_progress() {
     let image = cluster(&THREE, 6, 1);
     let topic_id = image.topic("t").unwrap().id;
     let sizes = Sizes::from([((topic_id, 0), 7)]);
@@ -25,13 +25,13 @@ fn a_move_that_waits_for_an_unclean_election_is_not_under_way() {
     assert_eq!((under_way(&led), bytes_under_way(&led, &sizes)), (1, 7));
     let lost = moving(leaderless(&image, 0));
     assert_eq!((under_way(&lost), bytes_under_way(&lost, &sizes)), (0, 0));
-    // The broker that was eligible last may come back, and then the move goes on.
+    // The move resumes if the last known eligible replica returns.
     let known = PartitionChange { last_known_elr: Some(vec![0]), ..leaderless(&image, 0) };
     assert_eq!(under_way(&moving(known)), 1);
 }
 
 #[test]
-fn a_move_that_waits_for_an_unclean_election_keeps_back_no_other() {
+fn move_blocked_on_unclean_election_does_not_delay_others() {
     let lost = moving(leaderless(&cluster(&THREE, 6, 1), 0));
     let plan = evacuate(&lost, &roomy(&lost), &[0], 1);
     assert_eq!(plan.moves.iter().map(|m| m.partition).collect::<Vec<_>>(), [3]);

@@ -9,7 +9,7 @@ fn replicas(image: &MetadataImage, partition: i32) -> Vec<i32> {
     image.partition("t", partition).unwrap().replicas.to_vec()
 }
 
-/// As the controller begins a move.
+/// Starts a reassignment as the controller would.
 fn begin(image: &MetadataImage, partition: i32, adding: &[i32], removing: &[i32]) -> MetadataImage {
     let topic_id = image.topic("t").unwrap().id;
     let mut all = replicas(image, partition);
@@ -24,7 +24,7 @@ fn begin(image: &MetadataImage, partition: i32, adding: &[i32], removing: &[i32]
 }
 
 #[test]
-fn growing_copies_only_what_is_missing_and_uses_every_rack() {
+fn growing_copies_only_new_replicas_and_uses_every_rack() {
     let image = cluster(&RACKS, 8, 1);
     let plan = resize(&image, &roomy(&image), "t", 3, 1_000).unwrap();
     assert_eq!((plan.moves.len(), new_replicas(&image, &plan)), (8, 16));
@@ -56,7 +56,7 @@ fn shrinking_keeps_leaders_and_racks_and_copies_nothing() {
 }
 
 #[test]
-fn a_replica_that_is_behind_goes_first_also_a_preferred_leader() {
+fn removes_lagging_replica_first_even_if_preferred() {
     let image = cluster(&[(1, None), (2, None), (3, None)], 1, 3);
     let topic_id = image.topic("t").unwrap().id;
     let isr = PartitionChange {
@@ -72,7 +72,7 @@ fn a_replica_that_is_behind_goes_first_also_a_preferred_leader() {
 }
 
 #[test]
-fn at_most_so_many_move_and_the_rest_follows() {
+fn limits_concurrent_moves() {
     let image = cluster(&RACKS, 8, 1);
     let image = begin(&image, 0, &[3, 4], &[]);
     let sizes: Sizes = (0..8).map(|p| ((image.topic("t").unwrap().id, p), 10)).collect();
@@ -86,7 +86,7 @@ fn at_most_so_many_move_and_the_rest_follows() {
 }
 
 #[test]
-fn a_change_of_mind_overrides_what_is_under_way() {
+fn new_factor_overrides_moves_in_progress() {
     let image = begin(&cluster(&RACKS, 1, 1), 0, &[3, 4], &[]);
     let plan = resize(&image, &roomy(&image), "t", 1, 0).unwrap();
     assert_eq!(plan.moves[0].replicas, Some(vec![1]), "those that have caught up least go");
@@ -98,7 +98,7 @@ fn a_change_of_mind_overrides_what_is_under_way() {
 }
 
 #[test]
-fn too_few_brokers_and_no_such_topic_are_told() {
+fn reports_too_few_brokers_and_unknown_topic() {
     let image = cluster(&[(1, None), (2, None)], 3, 1);
     let plan = resize(&image, &roomy(&image), "t", 3, 10).unwrap();
     assert!(plan.moves.is_empty());

@@ -1,4 +1,4 @@
-//! What holds of every plan, on clusters by chance.
+//! Property tests for plans on random clusters.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use super::*;
 
 const RACKS: [Option<&str>; 4] = [Some("a"), Some("b"), Some("c"), None];
 
-/// What places a partition's replicas, and its bytes, bytes in and bytes out.
+/// A partition's placement seeds, size, bytes in and bytes out.
 type Drawn = ([u8; 3], (u64, u64, u64));
 
 /// Brokers, where each partition's replicas are, its weight, and a broker that is down.
@@ -47,7 +47,6 @@ fn world() -> impl Strategy<Value = World> {
     )
 }
 
-/// Every partition's replicas anywhere.
 fn scatter(
     image: &MetadataImage,
     brokers: &[(i32, Option<&str>)],
@@ -69,7 +68,7 @@ fn scatter(
     carry_out(image, &plan)
 }
 
-/// What a plan lowers: the first that differs counts.
+/// Returns the cost that plans must lower, compared lexicographically.
 fn measure(world: &World) -> [u128; 5] {
     let board = Board::of(&world.image, &world.survey, 0);
     let squares = |of: fn(&super::super::load::Load) -> usize| {
@@ -94,7 +93,7 @@ fn carried_out(world: &World, plan: &Plan) -> World {
     World { image: carry_out(&world.image, plan), survey: world.survey.clone() }
 }
 
-/// Bytes that a plan brings to each broker.
+/// Returns the bytes that a plan copies to each broker.
 fn brought(world: &World, plan: &Plan) -> BTreeMap<i32, u64> {
     let id = world.image.topic("t").unwrap().id;
     let mut brought = BTreeMap::new();
@@ -112,14 +111,14 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_plan_made_on_the_result_of_a_whole_plan_is_empty(world in world()) {
+    fn replanning_after_complete_plan_is_empty(world in world()) {
         let plan = spread(&world.image, &world.survey, 10_000);
         let after = carried_out(&world, &plan);
         prop_assert_eq!(spread(&after.image, &after.survey, 10_000), Plan::default());
     }
 
     #[test]
-    fn every_plan_lowers_the_measure_and_some_day_there_is_none(
+    fn plans_lower_cost_and_converge(
         world in world(), at_a_time in 1..6_usize
     ) {
         let mut world = world;
@@ -137,7 +136,7 @@ proptest! {
     }
 
     #[test]
-    fn no_partition_is_on_fewer_racks_or_has_another_number_of_replicas(world in world()) {
+    fn preserves_rack_count_and_replication_factor(world in world()) {
         let plan = spread(&world.image, &world.survey, 10_000);
         let after = carried_out(&world, &plan);
         for planned in &plan.moves {
@@ -151,7 +150,7 @@ proptest! {
     }
 
     #[test]
-    fn bytes_are_those_that_are_copied_and_fit(world in world(), rooms in prop::collection::vec(0..200_u64, 7)) {
+    fn planned_bytes_match_copies_and_fit_on_disk(world in world(), rooms in prop::collection::vec(0..200_u64, 7)) {
         let disks = (0..).zip(rooms).map(|(id, room)| {
             (id, Disk { total: 1 << 40, usable: (10 + room) << 30, coming: 0 })
         });

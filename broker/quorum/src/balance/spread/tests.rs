@@ -14,7 +14,7 @@ fn counts(image: &MetadataImage) -> Vec<(i32, usize, usize)> {
 const THREE: [(i32, Option<&str>); 3] = [(0, None), (1, None), (2, None)];
 
 #[test]
-fn new_brokers_get_their_share_by_the_fewest_moves() {
+fn fills_new_brokers_with_minimal_moves() {
     let mut image = join(&join(&cluster(&THREE, 30, 3), 3, None), 4, None);
     let (mut moved, start) = (0, image.clone());
     loop {
@@ -32,7 +32,7 @@ fn new_brokers_get_their_share_by_the_fewest_moves() {
 }
 
 #[test]
-fn a_plan_is_made_again_until_nothing_is_left_to_do() {
+fn repeated_planning_converges() {
     let mut image = join(&cluster(&THREE, 30, 2), 7, None);
     for round in 0.. {
         assert!(round < 50, "it does not end");
@@ -50,7 +50,7 @@ fn a_plan_is_made_again_until_nothing_is_left_to_do() {
 }
 
 #[test]
-fn the_smallest_of_equally_good_moves_is_taken() {
+fn prefers_smallest_equivalent_move() {
     let image = join(&cluster(&THREE[..1], 4, 1), 1, None);
     let survey = measured(&image, &[(50, 0, 0), (10, 0, 0), (40, 0, 0), (20, 0, 0)]);
     let plan = spread(&image, &survey, 10);
@@ -58,7 +58,7 @@ fn the_smallest_of_equally_good_moves_is_taken() {
 }
 
 #[test]
-fn racks_are_kept_apart() {
+fn preserves_rack_diversity() {
     let racks = [(0, Some("a")), (1, Some("b")), (2, Some("a"))];
     let image = cluster(&racks[..2], 8, 2);
     let image = join(&image, 2, Some("a"));
@@ -69,7 +69,7 @@ fn racks_are_kept_apart() {
 }
 
 #[test]
-fn everything_goes_off_brokers_that_leave_and_what_cannot_is_named() {
+fn evacuates_brokers_and_reports_blocked_partitions() {
     let five: Vec<(i32, Option<&str>)> = (0..5).map(|id| (id, None)).collect();
     let image = cluster(&five, 25, 3);
     let sizes = Sizes::new();
@@ -87,7 +87,7 @@ fn everything_goes_off_brokers_that_leave_and_what_cannot_is_named() {
 }
 
 #[test]
-fn what_only_one_broker_has_is_told_and_what_it_lacks() {
+fn reports_sole_and_lagging_replicas() {
     let three = [(0, None), (1, None), (2, None)];
     let left = |image: &MetadataImage| remaining(image, &Sizes::new(), &[0]);
     let whole = left(&cluster(&three, 3, 2));
@@ -97,13 +97,13 @@ fn what_only_one_broker_has_is_told_and_what_it_lacks() {
     // The only other replica in sync is on a broker that is not active.
     let others_fenced = fence(&fence(&cluster(&three, 3, 2), 1), 2);
     assert_eq!(left(&others_fenced).sole, 2);
-    // It is back with nothing, and others have all.
+    // The broker returned with an empty disk, and the others have all records.
     let emptied = with_isr(&cluster(&three, 1, 2), 0, &[1]);
     assert_eq!((left(&emptied).behind, left(&emptied).sole), (1, 0));
 }
 
 #[test]
-fn replicas_that_nobody_can_fill_are_not_behind() {
+fn unelectable_replicas_do_not_count_as_lagging() {
     let three = [(0, None), (1, None), (2, None)];
     let left = |image: &MetadataImage| remaining(image, &Sizes::new(), &[0]);
     // Broker 0 is back with an empty disk, and was the only one in sync.
@@ -113,7 +113,7 @@ fn replicas_that_nobody_can_fill_are_not_behind() {
     let found = left(&lost);
     assert_eq!((found.replicas, found.behind, found.unelectable), (2, 0, 1));
     assert_eq!(found.unelectable_topics, ["t"]);
-    // One that comes back may lead, and the others are filled from there.
+    // A returning replica can lead, and the others can then catch up.
     for change in [
         PartitionChange { elr: Some(vec![1]), ..leaderless(&image, 0) },
         PartitionChange { last_known_elr: Some(vec![1]), ..leaderless(&image, 0) },
@@ -124,7 +124,7 @@ fn replicas_that_nobody_can_fill_are_not_behind() {
 }
 
 #[test]
-fn no_more_is_under_way_than_allowed() {
+fn limits_concurrent_moves() {
     let five: Vec<(i32, Option<&str>)> = (0..5).map(|id| (id, None)).collect();
     let image = cluster(&five, 25, 3);
     assert_eq!(evacuate(&image, &roomy(&image), &[4], 3).moves.len(), 3);
@@ -139,8 +139,8 @@ fn has(image: &MetadataImage, survey: &Survey) -> Vec<(u64, u64, u64)> {
 }
 
 #[test]
-fn busy_partitions_change_places_with_idle_ones() {
-    // Two partitions a broker, and both of broker 0's are busy.
+fn swaps_busy_and_idle_partitions() {
+    // Two partitions per broker. Both of broker 0's are busy.
     let two = [(0, None), (1, None)];
     let image = cluster(&two, 4, 1);
     let busy = |bytes| (bytes, 50 * MIB, 0);
@@ -149,7 +149,7 @@ fn busy_partitions_change_places_with_idle_ones() {
     let plan = spread(&image, &survey, 10);
     let after = carry_out(&image, &plan);
     assert_eq!(plan.moves.len(), 2, "{plan:?}");
-    // The smaller of the busy ones goes, and the smaller of the others comes back for it.
+    // The smaller busy partition is swapped with the smaller idle one.
     assert_eq!(plan.bytes, 4 * GIB);
     let loads = has(&after, &survey);
     assert_eq!((loads[0].1, loads[1].1), (50 * MIB, 50 * MIB));
@@ -157,7 +157,7 @@ fn busy_partitions_change_places_with_idle_ones() {
 }
 
 #[test]
-fn full_disks_are_evened_out_though_the_numbers_are_equal() {
+fn balances_disk_usage_with_equal_replica_counts() {
     let image = cluster(&[(0, None), (1, None)], 4, 1);
     let survey = measured(&image, &[(90 * GIB, 0, 0), (GIB, 0, 0), (80 * GIB, 0, 0), (GIB, 0, 0)]);
     let after = carry_out(&image, &spread(&image, &survey, 10));
@@ -167,7 +167,7 @@ fn full_disks_are_evened_out_though_the_numbers_are_equal() {
 #[test]
 fn small_differences_move_nothing() {
     let image = cluster(&[(0, None), (1, None)], 4, 1);
-    // A fifth above the mean; and less than anyone would notice.
+    // Differences within the 20% tolerance, and below the floor.
     for weights in
         [[(120 * GIB, 120 * MIB, 0), (100 * GIB, 100 * MIB, 0)], [(GIB, MIB, MIB), (0, 0, 0)]]
     {
@@ -177,7 +177,7 @@ fn small_differences_move_nothing() {
 }
 
 #[test]
-fn leaders_that_send_much_change_places_and_nothing_is_copied() {
+fn swaps_busy_leaders_without_copying() {
     let image = cluster(&[(0, None), (1, None)], 4, 2);
     let out = |bytes| (GIB, 0, bytes);
     let survey = measured(&image, &[out(60 * MIB), out(0), out(50 * MIB), out(0)]);
@@ -190,14 +190,14 @@ fn leaders_that_send_much_change_places_and_nothing_is_copied() {
 }
 
 #[test]
-fn a_leader_sends_what_its_followers_take() {
+fn leader_traffic_includes_replication() {
     let image = cluster(&THREE, 1, 3);
     let survey = measured(&image, &[(1, 10, 7)]);
     assert_eq!(has(&image, &survey), [(1, 10, 27), (1, 10, 0), (1, 10, 0)]);
 }
 
 #[test]
-fn a_disk_without_room_gets_nothing_and_the_plan_names_it() {
+fn skips_and_reports_full_disk() {
     let image = join(&cluster(&THREE, 30, 3), 3, None);
     let mut survey = measured(&image, &[(GIB, 0, 0); 30]);
     // Five partitions fit above the headroom of 10 GiB.
@@ -207,7 +207,7 @@ fn a_disk_without_room_gets_nothing_and_the_plan_names_it() {
     assert_eq!(new_replicas(&image, &plan), 5);
     let full = "broker 3 would have less free than the headroom of 10240 MiB";
     assert!(plan.blocked[0].why.contains(full), "{:?}", plan.blocked);
-    // Without an answer it might have none.
+    // An unreported disk might be full.
     survey.disks.remove(&3);
     let plan = spread(&image, &survey, 1_000);
     assert_eq!(plan.moves, []);
@@ -215,7 +215,7 @@ fn a_disk_without_room_gets_nothing_and_the_plan_names_it() {
 }
 
 #[test]
-fn what_has_no_room_elsewhere_stays_on_a_broker_that_leaves() {
+fn evacuation_is_blocked_without_disk_space() {
     let image = join(&cluster(&THREE, 3, 3), 3, None);
     let mut survey = measured(&image, &[(GIB, 0, 0); 3]);
     survey.disks.insert(3, super::super::Disk { total: 100 * GIB, usable: 12 * GIB, coming: 0 });
@@ -225,16 +225,16 @@ fn what_has_no_room_elsewhere_stays_on_a_broker_that_leaves() {
 }
 
 #[test]
-fn many_small_partitions_are_evened_out_by_as_few_moves_as_it_takes() {
+fn balances_small_partitions_with_minimal_moves() {
     let two = [(0, None), (1, None)];
     let image = cluster(&two, 400, 1);
-    // Broker 0 has 200 busy ones, of which each is a two-hundredth of what is too many.
+    // Broker 0 has 200 busy partitions, each a tiny part of the excess.
     let weights: Vec<_> = (0..400).map(|p| (GIB, if p % 2 == 0 { MIB } else { 0 }, 0)).collect();
     let survey = measured(&image, &weights);
     let plan = spread(&image, &survey, 1_000);
     let after = carry_out(&image, &plan);
     let taken: Vec<u64> = has(&after, &survey).iter().map(|load| load.1 / MIB).collect();
-    // Until a fifth above the mean of 100.
+    // Balancing stops at 20% above the mean of 100.
     assert_eq!(taken, [120, 80]);
     assert_eq!(plan.moves.len(), 2 * 80);
 }

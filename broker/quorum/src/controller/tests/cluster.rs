@@ -1,4 +1,4 @@
-//! What the controller makes of brokers that come, go and fall silent, and of partitions that move.
+//! Tests for broker lifecycle and reassignment.
 
 mod emptied;
 mod forgetful;
@@ -25,7 +25,7 @@ impl World {
         (partition.leader, partition.isr.to_vec(), partition.elr.to_vec())
     }
 
-    /// All but `silent` are heard of; then the sessions of `silent` are over.
+    /// Expires the sessions of `silent` while the other brokers heartbeat.
     fn silence(&mut self, silent: &[i32]) {
         self.now_ms += SESSION_MS / 2;
         self.run(FenceSilentBrokers { now_ms: self.now_ms });
@@ -102,7 +102,7 @@ fn world_with(brokers: i32, replicas: &[i32], min_isr: usize) -> World {
 }
 
 #[test]
-fn silent_brokers_lose_what_they_led_and_get_it_back_only_in_sync() {
+fn fenced_broker_regains_leadership_only_when_in_sync() {
     let mut world = world_with(3, &[0, 1, 2], 2);
     assert_eq!(world.roles("t"), (0, vec![0, 1, 2], vec![]));
     let epoch = world.at("t").leader_epoch;
@@ -116,7 +116,7 @@ fn silent_brokers_lose_what_they_led_and_get_it_back_only_in_sync() {
 }
 
 #[test]
-fn whoever_leaves_below_the_minimum_stays_eligible() {
+fn replica_leaving_below_min_isr_stays_eligible() {
     let mut world = world_with(3, &[0, 1, 2], 2);
     world.silence(&[2]);
     assert_eq!(world.roles("t"), (0, vec![0, 1], vec![]));
@@ -131,7 +131,7 @@ fn whoever_leaves_below_the_minimum_stays_eligible() {
 }
 
 #[test]
-fn an_unclean_stop_costs_eligibility() {
+fn unclean_shutdown_removes_eligibility() {
     let mut world = world_with(3, &[0, 1, 2], 2);
     let epochs = [world.epoch_of(0), world.epoch_of(1)];
     world.silence(&[2]);
@@ -143,9 +143,9 @@ fn an_unclean_stop_costs_eligibility() {
     assert_eq!(world.roles("t").0, 0);
 }
 
-/// A broker that dies between its registration and the note of it has lost nothing.
+/// A broker that dies before persisting its new epoch has lost nothing.
 #[test]
-fn a_registration_that_was_never_let_in_costs_nothing() {
+fn never_unfenced_registration_implies_no_data_loss() {
     let mut world = world_with(3, &[0, 1, 2], 2);
     let epoch = world.epoch_of(1);
     world.silence(&[2]);
@@ -177,7 +177,7 @@ fn a_registration_that_was_never_let_in_costs_nothing() {
 }
 
 #[test]
-fn an_empty_disk_is_never_elected_by_itself() {
+fn empty_replica_is_not_elected_automatically() {
     let mut world = world_with(1, &[0], 1);
     world.silence(&[0]);
     world.come_back(0, -1, 77);
@@ -189,7 +189,7 @@ fn an_empty_disk_is_never_elected_by_itself() {
 }
 
 #[test]
-fn the_last_that_may_have_lost_its_tail_leads_again() {
+fn elects_last_known_eligible_replica() {
     let mut world = world_with(1, &[0], 1);
     world.come_back(0, -1, 1);
     assert_eq!(world.roles("t"), (0, vec![0], vec![]));
@@ -208,7 +208,7 @@ fn a_lone_broker_keeps_its_leaderships_over_a_restart() {
 }
 
 #[test]
-fn a_broker_that_stops_gives_its_leaderships_away_first() {
+fn controlled_shutdown_moves_leadership() {
     let mut world = world_with(3, &[0, 1, 2], 2);
     assert!(!world.heartbeat(0, true).should_shut_down);
     assert_eq!(world.roles("t"), (1, vec![1, 2], vec![]));
@@ -217,9 +217,9 @@ fn a_broker_that_stops_gives_its_leaderships_away_first() {
     assert_eq!(answer.unwrap_err().code(), ErrorCode::INELIGIBLE_REPLICA);
 }
 
-/// It may stop at any moment: nobody would lead until its session ends.
+/// Otherwise the partition could be leaderless until the session expires.
 #[test]
-fn a_follower_that_joins_a_leader_that_stops_takes_over() {
+fn follower_joining_isr_replaces_stopping_leader() {
     let mut world = world_with(2, &[0, 1], 1);
     world.set_isr("t", &[0]).unwrap();
     world.heartbeat(0, true);
@@ -229,7 +229,7 @@ fn a_follower_that_joins_a_leader_that_stops_takes_over() {
 }
 
 #[test]
-fn a_second_broker_of_the_same_id_waits_for_the_session_but_a_restart_does_not() {
+fn duplicate_id_waits_for_session_expiry_but_restart_does_not() {
     let mut world = World::new(1);
     let twin = |disk: u8, now_ms: u64| RegisterBroker {
         broker_id: 0,
@@ -249,7 +249,7 @@ fn a_second_broker_of_the_same_id_waits_for_the_session_but_a_restart_does_not()
 }
 
 #[test]
-fn a_broker_that_does_not_know_what_the_cluster_uses_is_refused() {
+fn rejects_broker_without_finalized_feature() {
     let mut world = World::new(1);
     let register = |features: &[(&str, i16)]| RegisterBroker {
         broker_id: 7,
@@ -318,9 +318,9 @@ fn a_reassignment_is_complete_when_the_new_replicas_are_in_sync() {
     assert!(!world.at("t").is_reassigning());
 }
 
-/// The only one that stays could have lost its disk before anybody knows: the old replicas wait for a second.
+/// A single remaining replica could have lost its disk undetected.
 #[test]
-fn a_reassignment_leaves_as_many_in_sync_as_writing_needs() {
+fn reassignment_preserves_min_isr() {
     let mut world = world_with(4, &[0, 1], 2);
     world.reassign("t", Some(&[2, 1])).unwrap();
     world.silence(&[1]);
@@ -331,9 +331,9 @@ fn a_reassignment_leaves_as_many_in_sync_as_writing_needs() {
     assert_eq!(*world.at("t").replicas, [2, 1]);
 }
 
-/// The one that alone has what is committed stays until others have it, although nobody wants it any more.
+/// The only replica with all committed records stays until others catch up.
 #[test]
-fn overriding_a_reassignment_loses_nobody_who_is_needed() {
+fn overriding_reassignment_keeps_sole_complete_replica() {
     let mut world = world_with(4, &[0, 1], 1);
     world.reassign("t", Some(&[2, 3])).unwrap();
     world.set_isr("t", &[0, 2]).unwrap();
@@ -346,9 +346,9 @@ fn overriding_a_reassignment_loses_nobody_who_is_needed() {
     assert_eq!(world.roles("t"), (1, vec![1, 3], vec![]));
 }
 
-/// One in sync is not enough to go back to: its disk may be lost already, and then the others alone had what was committed.
+/// A single in-sync original replica may already have lost its disk.
 #[test]
-fn going_back_leaves_as_many_in_sync_as_writing_needs() {
+fn cancelling_reassignment_preserves_min_isr() {
     for target in [None, Some(&[0, 1][..])] {
         let mut world = world_with(4, &[0, 1], 2);
         world.reassign("t", Some(&[2, 3])).unwrap();
@@ -362,9 +362,10 @@ fn going_back_leaves_as_many_in_sync_as_writing_needs() {
     }
 }
 
-/// Seed 8000212 of throttles: the one in sync had lost its disk already, and the eligible one was dropped with what it alone had.
+/// Throttles seed 8000212: the in-sync replica had lost its disk, and the eligible replica with the
+/// only copy was dropped.
 #[test]
-fn overriding_a_reassignment_keeps_who_is_eligible_while_too_few_are_in_sync() {
+fn overriding_reassignment_keeps_elr_below_min_isr() {
     for target in [None, Some(&[1, 0][..]), Some(&[0, 3][..])] {
         let mut world = world_with(4, &[0, 1], 2);
         world.reassign("t", Some(&[2, 1])).unwrap();
@@ -378,7 +379,7 @@ fn overriding_a_reassignment_keeps_who_is_eligible_while_too_few_are_in_sync() {
 }
 
 #[test]
-fn a_reassignment_is_cancelled_overridden_and_refused() {
+fn cancels_overrides_and_rejects_reassignments() {
     let mut world = world_with(4, &[0, 1], 1);
     assert_eq!(world.reassign("t", None), Err(ReassignError::NotInProgress));
     world.reassign("t", Some(&[0, 2])).unwrap();
@@ -392,7 +393,7 @@ fn a_reassignment_is_cancelled_overridden_and_refused() {
 }
 
 #[test]
-fn fewer_replicas_at_once_and_an_epoch_that_tells_the_one_that_goes() {
+fn removing_replicas_completes_immediately_and_bumps_epoch() {
     let mut world = world_with(3, &[0, 1, 2], 1);
     let epoch = world.at("t").leader_epoch;
     world.reassign("t", Some(&[0, 1])).unwrap();
@@ -402,7 +403,7 @@ fn fewer_replicas_at_once_and_an_epoch_that_tells_the_one_that_goes() {
 }
 
 #[test]
-fn leaders_go_back_to_where_they_belong() {
+fn restores_preferred_leaders() {
     let mut world = world_with(3, &[0, 1, 2], 1);
     world.silence(&[0]);
     world.heartbeat(0, false);
@@ -425,7 +426,7 @@ fn an_unregistered_broker_is_in_no_isr() {
 }
 
 #[test]
-fn topics_are_created_while_a_broker_is_away() {
+fn creates_topics_while_broker_is_offline() {
     let mut world = World::new(3);
     world.silence(&[1]);
     assert_eq!(world.create(vec![topic("t", 3, 3)]), [ErrorCode::NONE]);
@@ -437,7 +438,7 @@ fn topics_are_created_while_a_broker_is_away() {
 }
 
 #[test]
-fn a_dead_broker_is_fenced_in_its_registration_only() {
+fn fencing_requires_matching_broker_epoch() {
     let mut world = world_with(3, &[0, 1, 2], 2);
     let broker_epoch = world.epoch_of(0);
     assert!(!world.run(FenceBroker { broker_id: 0, broker_epoch: broker_epoch - 1 }));
@@ -446,9 +447,9 @@ fn a_dead_broker_is_fenced_in_its_registration_only() {
     assert!(!world.run(FenceBroker { broker_id: 0, broker_epoch }));
 }
 
-/// Whatever happens, a leader is a live replica in the ISR, and only replicas are in sync or eligible.
+/// The leader is always a live ISR member, and the ISR and ELR contain only replicas.
 #[test]
-fn random_lives_keep_the_invariants() {
+fn random_lifecycles_preserve_invariants() {
     for seed in 0..200 {
         let mut random = fastrand::Rng::with_seed(seed);
         let mut world = world_with(5, &[0, 1, 2], 2);
@@ -504,7 +505,8 @@ fn check(world: &World, seed: u64) {
         !partition.isr.iter().any(|id| partition.elr.contains(id)),
         "seed {seed}: {partition:?}"
     );
-    // A leader commits nothing while others are eligible: with enough in sync it would wait for good.
+    // A leader commits nothing while the ELR is non-empty, so with a sufficient ISR it would wait
+    // indefinitely.
     let configs = image.configs(&ConfigResource::Topic("t".into()));
     let minimum = configs.and_then(|configs| configs.get("min.insync.replicas"));
     let minimum = partition.effective_min_isr(minimum.map_or(2, |text| text.parse().unwrap()));

@@ -37,7 +37,7 @@ fn each_user_has_its_own_result() {
 }
 
 #[test]
-fn an_initial_user_that_was_removed_does_not_come_back() {
+fn removed_initial_user_is_not_recreated() {
     let mut world = World::new(0);
     let credential = Credential::of_salted(Hash::Sha256, b"salted", b"salt", 4096);
     let initial = AddInitialUsers(vec![("admin".to_owned(), Hash::Sha256, credential)]);
@@ -50,7 +50,7 @@ fn an_initial_user_that_was_removed_does_not_come_back() {
 }
 
 #[test]
-fn a_token_is_renewed_until_its_latest_time_and_then_removed() {
+fn token_renews_until_max_lifetime_then_expires() {
     let mut world = World::new(0);
     let [owner, requester, renewer] = ["owner", "requester", "renewer"].map(Principal::user);
     let token = DelegationToken {

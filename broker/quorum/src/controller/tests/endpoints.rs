@@ -30,7 +30,7 @@ fn has_no_rows(world: &World) -> bool {
 }
 
 #[test]
-fn endpoints_come_and_go_with_their_registration() {
+fn endpoints_follow_registration_lifecycle() {
     let mut world = World::new(0);
     world.run(with_endpoints(1, 2)).unwrap();
     assert_eq!(outside(&world), Some(2));
@@ -46,7 +46,7 @@ fn endpoints_come_and_go_with_their_registration() {
 }
 
 #[test]
-fn a_broker_that_the_first_release_has_registered_gets_its_endpoints_later() {
+fn adds_endpoints_to_registration_from_first_release() {
     let mut world = World::new(0);
     world.run(with_endpoints(1, 2)).unwrap();
     let epoch = world.run(registration(2)).unwrap();

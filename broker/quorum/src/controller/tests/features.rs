@@ -1,4 +1,4 @@
-//! Who may raise and lower the levels of features, and when.
+//! Tests for feature upgrades and downgrades.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use crate::record::BrokerRecord;
 const VERSION: &str = "metadata.version";
 const TRANSACTIONS: &str = "transaction.version";
 
-/// A cluster that begins at these levels, with a broker that supports no more.
+/// Creates a cluster at these levels, with a broker that supports no higher ones.
 fn begun_with(features: &[(&str, i16)]) -> World {
     let mut world = World::new(0);
     register(&mut world, 0, features).unwrap();
@@ -41,7 +41,7 @@ fn level(name: &str, level: i16, allow_downgrade: bool) -> UpdateFeatures {
 }
 
 #[test]
-fn levels_change_within_what_is_supported() {
+fn levels_change_within_supported_range() {
     let mut world = begun_with(&[(VERSION, 30)]);
     let mut update = |command: UpdateFeatures| world.run(command).map_err(|e| e.code());
     let refused = Err(ErrorCode::INVALID_UPDATE_VERSION);
@@ -58,9 +58,9 @@ fn levels_change_within_what_is_supported() {
     assert_eq!(world.controller.image().features()[VERSION], 29);
 }
 
-/// An earlier version would take what was aborted for committed.
+/// An earlier version would treat aborted records as committed.
 #[test]
-fn transactions_are_turned_off_safely_only_where_there_were_none() {
+fn safe_downgrade_requires_unused_transactions() {
     let mut world = begun_with(&[(TRANSACTIONS, 2)]);
     assert_eq!(world.run(level(TRANSACTIONS, 0, true)), Ok(()));
     assert_eq!(world.run(level(TRANSACTIONS, 2, false)), Ok(()));
@@ -75,9 +75,9 @@ fn transactions_are_turned_off_safely_only_where_there_were_none() {
     assert_eq!(world.run(level(TRANSACTIONS, 0, true)), Ok(()), "it is off");
 }
 
-/// All brokers were asked, and then another one came.
+/// A broker registers after all others were queried.
 #[test]
-fn a_broker_that_has_come_meanwhile_counts() {
+fn newly_registered_broker_blocks_unsupported_level() {
     let mut world = begun_with(&[(VERSION, 30), (TRANSACTIONS, 2)]);
     assert_eq!(world.run(level(TRANSACTIONS, 0, true)), Ok(()));
     register(&mut world, 1, &[(VERSION, 30)]).unwrap();
@@ -93,11 +93,11 @@ fn a_broker_that_has_come_meanwhile_counts() {
     assert!(matches!(refused, Err(RegisterError::Unsupported { .. })), "{refused:?}");
 }
 
-/// Whoever is cut off, or opens its logs, while levels are raised comes back with the registration that it had.
+/// A broker that was disconnected or loading during the upgrade still has its old registration.
 #[test]
-fn a_broker_that_was_away_must_register_again_where_features_are_on_since() {
+fn offline_broker_must_reregister_after_feature_upgrade() {
     let new = [(VERSION, 30), (TRANSACTIONS, 2)];
-    // The last one has registered with an earlier version, which does not note what it supports.
+    // The last case was registered by a version that does not record supported features.
     for (known, supports, is_old_registration) in
         [(&new[..], true, false), (&new[..1], false, false), (&new[..1], false, true)]
     {

@@ -1,10 +1,10 @@
-//! A log that has grown large on a disk that is full.
+//! Tests for compaction on a full disk.
 
 use super::*;
 
-/// Room for nothing, for a part of the snapshot, for the snapshot alone, for both files.
+/// Covers space for nothing, part of the snapshot, only the snapshot, and both files.
 #[test]
-fn a_log_that_cannot_be_compacted_goes_on() {
+fn log_stays_usable_when_compaction_fails() {
     let (mut snapshots, mut logs) = (0, 0);
     for room in (0..6000).step_by(200) {
         let disk = sim_disk::SimDisk::new(1);
@@ -40,10 +40,10 @@ fn a_log_that_cannot_be_compacted_goes_on() {
     assert!(0 < logs && logs < snapshots && snapshots < 30, "{logs} logs, {snapshots} snapshots");
 }
 
-/// A file has its new name when there is no descriptor left to sync the folder. Whatever is appended from then on, the next start reads
-/// it: a new log in place of the present one must not hide it.
+/// The rename succeeds, but no descriptor is left to sync the directory. The new log must not hide
+/// later appends from the next start.
 #[test]
-fn a_folder_that_cannot_be_synced_hides_nothing_that_was_appended() {
+fn failed_directory_sync_loses_no_appends() {
     for (synced, goes_on) in [(0, true), (1, false)] {
         let disk = sim_disk::SimDisk::new(1);
         disk.create_dir(Path::new("data")).unwrap();

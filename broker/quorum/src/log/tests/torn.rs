@@ -1,4 +1,4 @@
-//! What a power failure leaves of a write, and what it never leaves.
+//! Tests that distinguish torn writes from corruption.
 
 use proptest::prelude::*;
 
@@ -65,7 +65,7 @@ proptest! {
 
     /// Any sectors of the last write are missing, and the file may end early.
     #[test]
-    fn a_torn_write_is_cut_and_everything_before_it_stays(
+    fn truncates_only_torn_write(
         writes in writes(),
         missing in prop::collection::vec(any::<bool>(), 1..100),
         aligned in any::<bool>(),
@@ -74,7 +74,8 @@ proptest! {
         let written = write(&writes);
         let (begin, offset) = written.last;
         let mut bytes = written.bytes.clone();
-        // A device counts sectors from the beginning of the file, a simulated disk from the beginning of the write.
+        // A device counts sectors from the beginning of the file, a simulated disk from the
+        // beginning of the write.
         let first = if aligned { begin / SECTOR_BYTES * SECTOR_BYTES } else { begin };
         for (sector, gone) in (first..bytes.len()).step_by(SECTOR_BYTES).zip(missing.iter().cycle()) {
             let end = (sector + SECTOR_BYTES).min(bytes.len());
@@ -93,9 +94,9 @@ proptest! {
         prop_assert_eq!(open(&written.disk).unwrap().0.next_offset(), end + 2);
     }
 
-    /// A bit flips, or a sector goes missing, in what was synced before the last write.
+    /// Flips a bit or drops a sector in previously synced data.
     #[test]
-    fn damage_to_what_was_synced_is_never_cut(
+    fn never_truncates_corrupt_synced_data(
         writes in writes(),
         at in any::<prop::sample::Index>(),
         bit in 0..8_u8,
@@ -119,7 +120,7 @@ proptest! {
 
 /// The first of two frames of one write is not on the disk, the second is.
 #[test]
-fn a_write_of_which_only_the_end_is_there_is_cut() {
+fn truncates_write_with_missing_start() {
     let written = write(&[vec![0], vec![60, 0]]);
     let (begin, offset) = written.last;
     let mut bytes = written.bytes.clone();
@@ -129,16 +130,16 @@ fn a_write_of_which_only_the_end_is_there_is_cut() {
     assert_eq!(recovery.truncated_bytes, (bytes.len() - begin) as u64);
 }
 
-/// A bit that flips is no missing sector, even in the last write.
+/// A bit flip is corruption, even in the last write.
 #[test]
-fn a_damaged_frame_before_others_of_its_write_is_no_torn_write() {
+fn corrupt_frame_within_last_write_is_not_torn() {
     let written = write(&[vec![0], vec![60, 0]]);
     let mut bytes = written.bytes.clone();
     bytes[written.last.0 + 100] ^= 1;
     assert!(matches!(written.reopen(&bytes), Err(LogError::Corrupt { .. })));
 }
 
-/// Three frames as the released version wrote them, and where they begin. They do not say where a write begins.
+/// Returns three frames in the released format, without write markers, and their positions.
 fn of_an_older_version() -> (Vec<u8>, Vec<usize>) {
     let (mut bytes, mut begins) = (Vec::new(), Vec::new());
     for n in 0..3 {
@@ -149,9 +150,9 @@ fn of_an_older_version() -> (Vec<u8>, Vec<usize>) {
     (bytes, begins)
 }
 
-/// Damage before other frames may be to what was synced: a person may know better.
+/// Earlier damage may affect synced data, so an administrator must decide.
 #[test]
-fn a_log_of_an_older_version_opens_and_is_cut_only_at_its_end() {
+fn legacy_log_is_truncated_only_at_its_end() {
     let (bytes, begins) = of_an_older_version();
     let log = write(&[vec![0]]);
     assert_eq!(log.reopen(&bytes).unwrap().0.next_offset(), 63);
@@ -165,7 +166,7 @@ fn a_log_of_an_older_version_opens_and_is_cut_only_at_its_end() {
     damaged[begins[1]..begins[1] + SECTOR_BYTES].fill(b'x');
     let error = log.reopen(&damaged).map(|opened| opened.1).unwrap_err().to_string();
     assert!(!error.contains("truncate -s"), "no sector is missing: {error}");
-    // This version goes on in the same file.
+    // This version appends to the same file.
     let (mut opened, _) = log.reopen(&bytes).unwrap();
     opened.append(&[&records_of(3, 40), &records_of(4, 0)]).unwrap();
     let mut torn = content(&log.disk);
@@ -173,16 +174,16 @@ fn a_log_of_an_older_version_opens_and_is_cut_only_at_its_end() {
     assert_eq!(log.reopen(&torn).unwrap().0.next_offset(), 63);
 }
 
-/// The system takes for written what it could not write, and any of the frames may have been of that write.
+/// The kernel marks unwritten pages clean, and any frame may belong to the failed write.
 #[test]
-fn what_an_older_version_could_not_sync_is_written_again() {
+fn rewrites_unsynced_legacy_frames() {
     let disk = sim_disk::SimDisk::new(1);
     open(&disk).unwrap();
     let file = disk.open(Path::new(FILE), OpenMode::Write).unwrap();
     file.write_at(&mut [IoSlice::new(&of_an_older_version().0)], 0).unwrap();
     disk.fail_syncs(1);
     file.sync().unwrap_err();
-    // Another process starts before the system's memory lets go of it.
+    // Restart while the data is still in the page cache.
     assert_eq!(open(&disk).unwrap().0.next_offset(), 63);
     for seed in 0..20 {
         assert_eq!(open(&disk.copy(seed)).unwrap().0.next_offset(), 63, "seed {seed}");

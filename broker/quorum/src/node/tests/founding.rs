@@ -1,4 +1,4 @@
-//! Who may begin a metadata log, and what happens when a second one was begun all the same.
+//! Tests for bootstrapping and for forked metadata logs.
 
 use super::*;
 
@@ -19,8 +19,8 @@ fn change(nodes: &mut [QuorumNode], now: u64, leader: usize, change: VoterChange
     receiver.try_recv().is_ok_and(|result| result.is_ok())
 }
 
-/// Four nodes of a cluster that began with node 0 as its only voter, and has 0, 1 and 2 now, or 1 and 2; 1 leads, and one block
-/// of producer ids was given.
+/// Creates four nodes bootstrapped by node 0, with voters 1, 2 and optionally 0. Node 1 leads, and
+/// one producer id block is allocated.
 fn grown(remove_first: bool) -> (Vec<SimDisk>, Vec<QuorumNode>, u64) {
     let disks: Vec<SimDisk> = (0..4).map(|_| disk()).collect();
     let begin = |id: i32| open(&disks[id as usize], of_disk(id, &[0], id as u8 + 1));
@@ -51,7 +51,7 @@ fn grown(remove_first: bool) -> (Vec<SimDisk>, Vec<QuorumNode>, u64) {
 }
 
 #[test]
-fn a_first_voter_with_an_empty_disk_takes_the_metadata_from_the_others() {
+fn wiped_initial_voter_fetches_metadata_from_peers() {
     for remove_first in [false, true] {
         let (disks, mut nodes, mut now) = grown(remove_first);
         let before = Arc::clone(nodes[1].image());
@@ -59,7 +59,7 @@ fn a_first_voter_with_an_empty_disk_takes_the_metadata_from_the_others() {
         settle(&mut nodes, now, vec![(0, Input::Tick)]);
         assert_eq!((nodes[0].leader(), nodes[0].voters().len()), (None, 0));
         nodes[0].add_contacts([1, 2]);
-        // The others restart one after another, as they do when a new version comes.
+        // Restart the others as in a rolling upgrade.
         for id in [3, 2, 1] {
             nodes[id] = open(&disks[id], of_disk(id as i32, &[0], id as u8 + 1));
             run_until(&mut nodes, &mut now, |nodes| {
@@ -74,9 +74,9 @@ fn a_first_voter_with_an_empty_disk_takes_the_metadata_from_the_others() {
     }
 }
 
-/// The permission belongs to the folder's first start.
+/// The bootstrap permission is fixed at first start.
 #[test]
-fn a_folder_that_was_made_to_join_never_founds() {
+fn join_only_directory_never_bootstraps() {
     let disk = disk();
     drop(open_as(Founding::Forbidden, &disk, config(0, &[0]), 0));
     let mut node = open_as(Founding::Allowed, &disk, config(0, &[0]), 0);
@@ -86,9 +86,9 @@ fn a_folder_that_was_made_to_join_never_founds() {
     assert_eq!((node.leader(), node.log().next_offset()), (None, 0));
 }
 
-/// Wherever that first start ends: whoever finds a log does not ask again whether the cluster has a leader.
+/// A node that finds a log does not probe for an existing leader again.
 #[test]
-fn an_interrupted_first_start_is_not_forgotten() {
+fn join_only_survives_interrupted_first_start() {
     let at = Path::new("/data/m");
     let whole = disk();
     let before = whole.calls();
@@ -113,7 +113,7 @@ fn an_interrupted_first_start_is_not_forgotten() {
 
 /// A node that has its metadata needs no permission.
 #[test]
-fn a_founder_leads_again_without_the_permission() {
+fn bootstrap_node_leads_again_without_permission() {
     let disk = disk();
     open(&disk, config(0, &[0])).handle(0, Input::Tick, &mut Count(0)).unwrap();
     let mut node = open_as(Founding::Forbidden, &disk, config(0, &[0]), 0);
@@ -121,9 +121,9 @@ fn a_founder_leads_again_without_the_permission() {
     assert_eq!(node.leader(), Some((0, 2)));
 }
 
-/// The only first voter was started with an empty disk and the permission.
+/// The sole initial voter restarts with an empty disk and permission to bootstrap.
 #[test]
-fn a_second_log_takes_over_nobody_who_has_the_first() {
+fn forked_log_cannot_take_over_existing_replicas() {
     for remove_first in [false, true] {
         let (disks, mut nodes, mut now) = grown(remove_first);
         let before = Arc::clone(nodes[3].image());
@@ -131,7 +131,7 @@ fn a_second_log_takes_over_nobody_who_has_the_first() {
         founder.handle(now, Input::Tick, &mut Count(0)).unwrap();
         assert!(founder.is_active());
         nodes[3] = open(&disks[3], of_disk(3, &[0], 4));
-        // 3 knows no leader and asks whoever it has heard of.
+        // Node 3 has no leader and queries its contacts.
         let asked = loop {
             now += 10;
             let outputs = nodes[3].handle(now, Input::Tick, &mut Count(0)).unwrap();
@@ -156,7 +156,7 @@ fn a_second_log_takes_over_nobody_who_has_the_first() {
     }
 }
 
-/// Lets two nodes of different clusters speak until one of them ends.
+/// Connects nodes with different histories until one fails.
 fn meet(nodes: &mut [QuorumNode], now: &mut u64) -> (usize, NodeError) {
     for _ in 0..10_000 {
         *now += 10;
@@ -181,7 +181,7 @@ fn meet(nodes: &mut [QuorumNode], now: &mut u64) -> (usize, NodeError) {
     panic!("they get on: {:?}", nodes.iter().map(QuorumNode::status).collect::<Vec<_>>());
 }
 
-/// What happens to a follower between two lives of its leader.
+/// The follower's fate while its leader restarts.
 #[derive(Debug, Clone, Copy)]
 enum Meanwhile {
     Restarts,
@@ -189,9 +189,9 @@ enum Meanwhile {
     AsksInVain,
 }
 
-/// Offsets and epochs are the same, and the records are not.
+/// The logs have the same offsets and epochs but different records.
 #[test]
-fn another_history_of_the_same_epochs_is_noticed() {
+fn detects_fork_with_identical_epochs() {
     for meanwhile in [Meanwhile::Restarts, Meanwhile::LosesLeader, Meanwhile::AsksInVain] {
         let followers_disk = disk();
         let mut nodes =
@@ -226,7 +226,7 @@ fn another_history_of_the_same_epochs_is_noticed() {
     }
 }
 
-/// Lets node 0 answer the fetch of node 1 that waits there; gives the id of the next one, which has not arrived.
+/// Completes node 1's parked fetch and returns the id of the next, undelivered one.
 fn next_fetch(nodes: &mut [QuorumNode], now: &mut u64) -> u64 {
     *now += Timing::default().fetch_max_wait_ms;
     let answers = nodes[0].handle(*now, Input::Tick, &mut Count(0)).unwrap();
@@ -242,9 +242,8 @@ fn next_fetch(nodes: &mut [QuorumNode], now: &mut u64) -> u64 {
     fetch.unwrap()
 }
 
-/// A follower that restarts still knows that records were committed, and gives none of them up.
 #[test]
-fn what_was_committed_before_a_restart_is_never_cut_off() {
+fn never_truncates_records_committed_before_restart() {
     let (disks, nodes, mut now) = grown(false);
     let committed = nodes[3].image().offset();
     drop(nodes);
@@ -265,8 +264,8 @@ fn what_was_committed_before_a_restart_is_never_cut_off() {
     assert_eq!(nodes[3].log().next_offset(), committed);
 }
 
-/// Broker 1 was started without being told of the others, and has begun a log of its own under the same cluster id. Now it is told,
-/// and must not stop the cluster that it was to join.
+/// Broker 1 bootstrapped alone under the same cluster id. Once configured with its peers, it must
+/// not stop them.
 #[test]
 fn a_second_log_does_not_stop_the_first() {
     let (first, second) = (disk(), disk());

@@ -3,9 +3,9 @@
 use super::*;
 use crate::node::Founding;
 
-/// It must go on: topics have to be deleted, and somebody else has to lead.
+/// The node must keep running so that topics can be deleted and leadership moved.
 #[test]
-fn a_log_that_cannot_be_compacted_does_not_end_the_node() {
+fn failed_compaction_does_not_stop_node() {
     let disk = disk();
     let limits = Limits { compact_from_bytes: 2000, keep_bytes: 500, ..Limits::default() };
     let open = || {

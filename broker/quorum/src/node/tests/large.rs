@@ -4,7 +4,7 @@ use super::*;
 use crate::controller::{Command, Decision};
 use crate::record::{MetadataRecord, PartitionChange, PartitionRecord};
 
-/// Decides these records.
+/// A command that emits the given records.
 struct Records(Vec<MetadataRecord>);
 
 impl Command for Records {
@@ -22,9 +22,9 @@ fn propose(node: &mut QuorumNode, records: Vec<MetadataRecord>) -> Result<(), Pr
     answer.recv().unwrap()
 }
 
-/// As when a broker with so many partitions is fenced.
+/// Simulates fencing a broker with very many partitions.
 #[test]
-fn more_partitions_change_than_one_frame_holds() {
+fn splits_large_change_across_frames() {
     let topic_id = Uuid([9; 16]);
     let partition = PartitionRecord { topic_id, replicas: vec![1, 2], ..Default::default() };
     let topic = vec![

@@ -1,4 +1,4 @@
-//! What a replica must find again when it is opened, whatever ended its life before.
+//! Tests for durability across restarts.
 
 use super::*;
 use crate::identity::{Identity, IdentityError, METADATA_DIR};
@@ -15,10 +15,9 @@ fn offset_of_fetch(outputs: &[Output]) -> Option<u64> {
     })
 }
 
-/// The process is killed between the write and the sync; what it says to have afterwards must be on the disk, for the leader
-/// counts on it.
+/// The process is killed between write and sync. The leader relies on the offset it then reports.
 #[test]
-fn what_a_restarted_follower_claims_survives_a_power_failure() {
+fn restarted_followers_offset_survives_power_failure() {
     let disks: Vec<SimDisk> = (0..4).map(|_| disk()).collect();
     let (mut nodes, mut now) = (Vec::new(), 0);
     nodes.extend((0..4).map(|id| open(&disks[id], config(id as i32, &[0, 1, 2]))));
@@ -57,9 +56,9 @@ fn what_a_restarted_follower_claims_survives_a_power_failure() {
     }
 }
 
-/// Wherever a replica is killed: once it is open again, a power failure takes nothing of what it found.
+/// Kills the replica at every point, reopens it and cuts the power.
 #[test]
-fn what_was_found_at_the_start_is_durable() {
+fn recovered_state_is_durable() {
     let run = |disk: &SimDisk| -> Result<(), NodeError> {
         let mut node = open(disk, config(0, &[0]));
         for now in 0..3 {
@@ -86,7 +85,7 @@ fn what_was_found_at_the_start_is_durable() {
     }
 }
 
-/// A voter of three whose metadata folder was emptied; its `meta.properties` is still there.
+/// One of three voters has an emptied metadata directory but still has `meta.properties`.
 #[test]
 fn an_emptied_voter_does_not_start() {
     let (disk, at) = (SimDisk::new(1), Path::new("/data"));
@@ -128,7 +127,7 @@ fn a_replica_without_its_log_or_its_vote_is_not_opened() {
     let without_vote = begun();
     without_vote.remove(&Path::new("/data/m").join(STATE_FILE_NAME)).unwrap();
     assert!(refused(&without_vote).contains("quorum-state is missing"));
-    // A restart notes what was committed: an older log in place of the newer one is noticed.
+    // A restart persists the committed offset, so a restored older log is detected.
     let with_older_log = begun();
     let mut node = open(&with_older_log, config(0, &[0]));
     node.handle(0, Input::Tick, &mut Count(0)).unwrap();
@@ -140,9 +139,9 @@ fn a_replica_without_its_log_or_its_vote_is_not_opened() {
     assert!(refused(&with_older_log).contains("was committed"));
 }
 
-/// What a broker of release 02ad08d has in its data folder, after two topics were created.
+/// The fixture is a data directory from release 02ad08d with two topics.
 #[test]
-fn a_folder_of_the_released_version_opens_whole() {
+fn opens_directory_of_released_version() {
     let (disk, at) = (SimDisk::new(1), Path::new("/data"));
     let metadata = at.join(METADATA_DIR);
     disk.create_dir(&metadata).unwrap();

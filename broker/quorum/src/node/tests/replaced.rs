@@ -1,11 +1,11 @@
-//! A leader that stood still while the others elected another one.
+//! Tests for a leader that is deposed while paused.
 
 use super::*;
 use crate::controller::ReadBarrier;
 
-/// What it answers must not be older than the question: volumes are deleted on the strength of it.
+/// Reads must not be stale, because volumes are deleted based on them.
 #[test]
-fn a_leader_that_was_replaced_confirms_nothing() {
+fn read_barrier_fails_on_deposed_leader() {
     let (mut nodes, mut now, old) = three();
     while !(0..3).any(|id| id != old && nodes[id].is_active()) {
         now += 10;
@@ -25,7 +25,7 @@ fn a_leader_that_was_replaced_confirms_nothing() {
 }
 
 #[test]
-fn a_leader_confirms_once_a_majority_has_taken_a_record() {
+fn read_barrier_completes_on_majority() {
     let (mut nodes, now, leader) = three();
     let (sender, confirmed) = mpsc::channel();
     let question = Proposal::new(ReadBarrier, move |answer| drop(sender.send(answer)));

@@ -1,4 +1,4 @@
-//! Releases that do not know a feature which is on refuse the folder.
+//! Older releases must reject a directory that uses features they do not support.
 
 use super::*;
 use crate::controller::{FeatureUpdate, RegisterBroker, UpdateFeatures};
@@ -7,7 +7,7 @@ use crate::identity::{FILE_NAME, Identity, METADATA_DIR};
 const FEATURE: &str = "transaction.version";
 const DATA: &str = "/data";
 
-/// What release 02ad08d looks at before it opens a folder.
+/// Reproduces the directory check of release 02ad08d.
 fn released_version_opens(disk: &dyn Disk) -> bool {
     let file = disk.read_file(&Path::new(DATA).join(FILE_NAME)).unwrap().unwrap();
     let text = String::from_utf8_lossy(&file);
@@ -52,7 +52,7 @@ fn start(disk: &SimDisk) -> Result<QuorumNode, String> {
     opened.map_err(|error| error.to_string())
 }
 
-/// A cluster of one begins with the feature, turns it off, and on again.
+/// Starts a single node with the feature, disables it and re-enables it.
 fn live(disk: &SimDisk) -> Result<(), String> {
     let mut node = start(disk)?;
     for (input, is_on) in [(register(), true), (set_level(0), false), (set_level(2), true)] {
@@ -64,7 +64,7 @@ fn live(disk: &SimDisk) -> Result<(), String> {
 }
 
 #[test]
-fn a_folder_is_for_releases_that_know_what_is_on_whenever_its_node_ends() {
+fn directory_version_covers_enabled_features_after_any_crash() {
     let whole = SimDisk::new(1);
     start(&whole).unwrap();
     let begun = whole.calls();
@@ -91,7 +91,7 @@ fn a_folder_is_for_releases_that_know_what_is_on_whenever_its_node_ends() {
 }
 
 #[test]
-fn every_node_of_a_cluster_writes_it() {
+fn every_node_writes_directory_version() {
     let (mut nodes, mut now, leader) = three();
     let text = "# kept\nversion=1\ncluster.id=c\n";
     let at = Path::new(DATA).join(FILE_NAME);

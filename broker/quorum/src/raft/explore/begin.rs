@@ -1,4 +1,4 @@
-//! Where a search begins: states that are many steps away, made by the engine itself.
+//! Initial states for a search, produced by running the engine.
 
 use super::super::message::Call;
 use super::bounds::Bounds;
@@ -6,29 +6,28 @@ use super::replica::Said;
 use super::step::Step;
 use super::world::{Message, World};
 
-/// The most often that a node asks for votes before it is elected: it must first find out the newest epoch.
+/// Maximum campaigns to elect a node, which must first discover the latest epoch.
 const MAX_CAMPAIGNS: usize = 12;
 
-/// What has happened before a search begins.
+/// A setup step that runs before the search.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Begun {
-    /// A node is elected by another one. Nobody else hears of it, and nobody fetches.
+    /// One node elects another. The rest are not notified, and none fetches.
     Elected {
-        /// Who leads.
+        /// The new leader.
         node: i32,
-        /// Who has voted for it.
+        /// The voter.
         by: i32,
     },
-    /// A node hears of the newest leader.
+    /// A node learns of the latest leader.
     Hears(i32),
-    /// A node fetches from the newest leader until it has everything.
+    /// A node catches up with the latest leader.
     Fetches(i32),
-    /// A node loses its leader, and asks whether it would be elected.
+    /// A node loses its leader and starts a pre-vote.
     Loses(i32),
 }
 
 impl World {
-    /// The first state.
     pub(super) fn first(bounds: &Bounds) -> Result<World, String> {
         let mut world = World::new(bounds);
         if bounds.led {

@@ -6,14 +6,14 @@ use super::super::{Planted, Voter, VoterSet};
 use super::begin::Begun;
 use super::replica::voter;
 
-/// How much may still happen. Each counts down by one.
+/// The remaining number of events of each kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub struct Budget {
     /// A timeout of a follower, a candidate or a leader that hears nothing.
     pub timeouts: u8,
     /// A client's entry.
     pub entries: u8,
-    /// A process that ends, and starts again from its disk.
+    /// A crash and restart.
     pub crashes: u8,
     /// A power loss after epoch and vote are on disk, and before new frames are.
     pub power_losses: u8,
@@ -23,36 +23,36 @@ pub struct Budget {
     pub changes: u8,
     /// A message that arrives arbitrarily late.
     pub late: u8,
-    /// A leader that hands over.
+    /// A leadership transfer.
     pub handovers: u8,
     /// A log that is compacted.
     pub snapshots: u8,
 }
 
-/// Which configurations a search goes through.
+/// The bounds of a search.
 #[derive(Debug, Clone, Default)]
 pub struct Bounds {
-    /// What is looked at.
+    /// The scenario name.
     pub name: &'static str,
-    /// The first voters: nodes from 0.
+    /// Number of initial voters, with ids from 0.
     pub voters: usize,
-    /// Nodes that are no voters at first.
+    /// Number of initial observers.
     pub observers: usize,
-    /// Whether the configuration names the first voters' disks.
+    /// Whether the initial voters' directory ids are configured.
     pub disks_known: bool,
-    /// Begins with a leader that all follow, and not with empty disks.
+    /// Whether to start with an established leader instead of empty disks.
     pub led: bool,
-    /// What has happened since.
+    /// Additional setup steps.
     pub begun: &'static [Begun],
-    /// A node that is no controller.
+    /// A node that is not a controller.
     pub never_votes: Option<i32>,
-    /// What may happen.
+    /// The allowed events.
     pub budget: Budget,
-    /// The most states.
+    /// Maximum states to visit.
     pub max_states: usize,
-    /// Every so many states are checked for whether the cluster gets on once all is well; 0: none.
+    /// Number of states between liveness checks. 0 disables them.
     pub heal_every: usize,
-    /// A known mistake.
+    /// The bug to inject.
     pub bug: Option<Planted>,
 }
 

@@ -1,4 +1,4 @@
-//! The invariants of the Raft dissertation (figure 3.2), looked at after every input.
+//! The invariants of the Raft dissertation (figure 3.2), checked after every input.
 
 use std::rc::Rc;
 
@@ -6,7 +6,7 @@ use super::world::World;
 use crate::log::Frame;
 
 impl World {
-    /// `committed`: what the node's state machine or a client was given.
+    /// Checks the invariants. `committed` is the offset exposed to the state machine or a client.
     pub(super) fn check(&mut self, node: i32, committed: Option<u64>) -> Result<(), String> {
         if let Some(offset) = committed {
             self.check_committed(node, offset)?;

@@ -1,4 +1,4 @@
-//! A number for a state: worlds that differ only in which of the first voters is which have the same.
+//! State hashing, invariant under permutations of the initial voters.
 
 use protocol::Uuid;
 
@@ -12,7 +12,7 @@ use crate::raft::state::Role;
 use crate::raft::{Raft, Voter};
 use crate::record::MetadataRecord;
 
-/// Mixes numbers; the node ids among them are renamed first.
+/// A hasher that permutes node ids.
 #[derive(Clone, Copy)]
 struct Digest<'a> {
     names: &'a [i32],
@@ -24,7 +24,7 @@ impl<'a> Digest<'a> {
         Self { names, state: 0x9e37_79b9_7f4a_7c15 }
     }
 
-    /// The same names, nothing mixed in yet.
+    /// Returns an empty hasher with the same permutation.
     fn fresh(&self) -> Self {
         Self::new(self.names)
     }
@@ -50,7 +50,7 @@ impl<'a> Digest<'a> {
         self.node(voter.id).add(u64::from(bytes[0] != 0) << 8 | u64::from(bytes[1]))
     }
 
-    /// Things whose order says nothing.
+    /// Hashes an unordered collection.
     fn set<T>(
         &mut self,
         all: impl IntoIterator<Item = T>,
@@ -227,7 +227,7 @@ impl HardStateOf {
 }
 
 impl World {
-    /// `symmetries`: the ways to rename the nodes.
+    /// Hashes the state under the node permutations in `symmetries`.
     pub(super) fn digest(&self, symmetries: &[Vec<i32>]) -> u64 {
         symmetries.iter().map(|names| self.digest_as(names)).min().unwrap_or_default()
     }
@@ -239,7 +239,7 @@ impl World {
         for (frame, epoch) in self.committed.iter() {
             digest.add(*epoch as u64).frame(frame);
         }
-        // An epoch that every disk has left behind gets no other leader.
+        // No new leader can be elected for an epoch that every replica has passed.
         let oldest = self.replicas.iter().map(|replica| replica.raft.epoch()).min();
         let leaders = self.leaders.range(oldest.unwrap_or_default()..);
         digest.set(leaders, |digest, (epoch, leader)| {
@@ -263,7 +263,7 @@ impl World {
     }
 }
 
-/// All ways to rename the first `voters` of `nodes` nodes.
+/// Returns all permutations of the first `voters` of `nodes` nodes.
 pub(super) fn symmetries(voters: usize, nodes: usize) -> Vec<Vec<i32>> {
     let mut all = vec![Vec::new()];
     for id in 0..voters as i32 {

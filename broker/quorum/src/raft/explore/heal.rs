@@ -1,4 +1,4 @@
-//! Whether a cluster gets on once nothing goes wrong any more.
+//! Liveness check: the cluster must make progress once faults stop.
 
 use std::rc::Rc;
 
@@ -8,15 +8,15 @@ use super::step::Step;
 use super::world::World;
 use crate::record::MetadataRecord;
 
-/// How often every node may lose patience before the cluster counts as stuck.
+/// Timeouts per node before the cluster is considered stuck.
 const ROUNDS: usize = 12;
-/// How often nodes that know no leader ask for one between two timeouts.
+/// Leader discovery attempts between timeouts.
 const ASKS: u64 = 4;
-/// The most messages between two timeouts.
+/// Maximum messages between timeouts.
 const MAX_MESSAGES: usize = 500;
 
 impl World {
-    /// From here on every message arrives and no node stops. A leader must commit an entry, and everybody must have it.
+    /// Checks that, without further faults, a leader commits an entry and all nodes replicate it.
     pub(super) fn gets_on(&self, bounds: &Bounds) -> Result<(), String> {
         let mut world = self.clone();
         for _ in 0..ROUNDS {
@@ -46,7 +46,7 @@ impl World {
         leader.is_some() && Some(self.raft(node).epoch()) == newest
     }
 
-    /// Delivers until nothing is on its way.
+    /// Delivers messages until none is in flight.
     pub(super) fn run(&mut self, bounds: &Bounds) -> Result<(), String> {
         for attempt in 0..ASKS {
             for _ in 0..MAX_MESSAGES {
@@ -60,7 +60,7 @@ impl World {
                 break;
             }
             for node in waiting {
-                // With the random numbers of a clock that stands still it would ask the same node each time, which may know nothing.
+                // With a frozen clock, the random choice would always pick the same contact.
                 let replica = Rc::make_mut(&mut self.replicas[node as usize]);
                 replica.raft.random = Random::new(attempt);
                 *self = self.after(bounds, Step::AskAgain(node))?;

@@ -1,41 +1,42 @@
-//! Goes through all that may happen to a few nodes, over the real engine.
+//! A bounded model checker for the real Raft engine.
 //!
-//! A random simulation finds what is likely. This search takes every order of a few events instead: messages that arrive,
-//! come late or are lost, timeouts, crashes, power losses, lost disks, changes of the voters. States that were seen are not
-//! looked at again, and neither are those that differ only in which voter is which.
+//! Random simulation finds likely bugs. This search instead tries every ordering of a few events:
+//! message delivery, delay and loss, timeouts, crashes, power losses, disk losses and voter
+//! changes. Visited and symmetric states are skipped.
 //!
-//! | module | what |
+//! | module | purpose |
 //! |---|---|
-//! | [`begin`] | [`Begun`]: where a search begins |
-//! | [`bounds`] | [`Bounds`]: how many nodes, and how much may happen |
+//! | [`begin`] | [`Begun`]: initial states |
+//! | [`bounds`] | [`Bounds`]: node and event limits |
 //! | [`replica`] | one engine with its disk |
 //! | [`world`] | replicas and messages |
-//! | [`step`] | what may happen next |
-//! | [`check`] | what must hold after every input |
-//! | [`heal`] | whether a cluster gets on once all is well |
-//! | [`digest`] | a number for a state |
+//! | [`step`] | transitions |
+//! | [`check`] | safety invariants |
+//! | [`heal`] | liveness check |
+//! | [`digest`] | state hashing |
 //! | [`timeless`] | the engine without its clock |
 //! | [`scopes`] | the searches that are run |
 //!
-//! # What is gone through
-//! The tests' searches of three voters ([`small`]) end at 4,000 states each. "All" are those that there are within the bounds; of
-//! the others the states are counted that come first, and how many steps away they are.
+//! # Coverage
+//! The three-voter searches in the tests ([`small`]) stop at 4,000 states each. The table shows the
+//! states visited and their depth. "All" marks an exhaustive search.
 //!
 //! | search | states | steps |
 //! |---|--:|--:|
 //! | an election and an entry | all 3,967 | 17 |
-//! | a cluster begins | 4,000 | 11 |
-//! | a cluster begins and a disk is lost | 4,000 | 10 |
+//! | bootstrap | 4,000 | 11 |
+//! | bootstrap and a lost disk | 4,000 | 10 |
 //! | a voter joins or leaves | 4,000 | 6 |
-//! | voters join and leave while another one has never come | 4,000 | 7 |
+//! | voter changes while one voter has never started | 4,000 | 7 |
 //! | a crash, a power loss and an entry | 4,000 | 4 |
 //! | a lost disk, a late message and an entry | 4,000 | 4 |
-//! | a snapshot and a leader that hands over | all 3,159 | 17 |
+//! | a snapshot and a leadership transfer | all 3,159 | 17 |
 //! | two leaders in turn, and a late message | 4,000 | 5 |
 //! | a leader without followers, an observer and an entry | 4,000 | 6 |
 //! | a leader without followers changes the voters | 4,000 | 5 |
 //!
-//! `sim explore` goes further ([`wide`]: up to 500,000 states each). Every planted bug is found ([`for_bug`]), after so many states:
+//! `sim explore` visits up to 500,000 states per search ([`wide`]). Each injected bug is found
+//! after this many states ([`for_bug`]):
 //!
 //! | bug | states |
 //! |---|--:|
@@ -70,14 +71,14 @@ pub use scopes::{for_bug, small, wide};
 use step::Step;
 use world::World;
 
-/// What a search went through.
+/// Search statistics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Explored {
-    /// States that differ.
+    /// Number of distinct states.
     pub states: usize,
-    /// Steps to the furthest of them.
+    /// The maximum depth reached.
     pub depth: usize,
-    /// Whether these are all; otherwise the search ended at [`Bounds::max_states`].
+    /// Whether the search finished before [`Bounds::max_states`].
     pub complete: bool,
 }
 
@@ -88,14 +89,14 @@ impl fmt::Display for Explored {
     }
 }
 
-/// A broken invariant, and the shortest way to it.
+/// An invariant violation and its shortest trace.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Broken {
-    /// Which one.
+    /// The violated invariant.
     pub what: String,
-    /// What happened, in order.
+    /// The trace.
     pub steps: Vec<String>,
-    /// States that were looked at before.
+    /// Number of states visited.
     pub states: usize,
 }
 
@@ -108,17 +109,16 @@ impl fmt::Display for Broken {
     }
 }
 
-/// A state that is reached from another by a step.
 struct Reached {
     from: usize,
     step: Step,
     depth: usize,
 }
 
-/// Goes through everything within the bounds, the shortest ways first.
+/// Explores all states within the bounds, breadth first.
 ///
 /// # Errors
-/// The first broken invariant.
+/// If an invariant is violated.
 pub fn explore(bounds: &Bounds) -> Result<Explored, Box<Broken>> {
     let first = World::first(bounds)
         .map_err(|what| Box::new(Broken { what, steps: Vec::new(), states: 0 }))?;
@@ -159,7 +159,7 @@ pub fn explore(bounds: &Bounds) -> Result<Explored, Box<Broken>> {
     Ok(Explored { states: seen.len(), depth, complete: true })
 }
 
-/// The way to the state that was reached last, in words.
+/// Describes the trace to the last state reached.
 fn retell(bounds: &Bounds, first: World, reached: &[Reached]) -> Vec<String> {
     let mut way = Vec::new();
     let mut at = reached.len();

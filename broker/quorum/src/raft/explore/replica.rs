@@ -12,7 +12,7 @@ use super::bounds::Bounds;
 use crate::log::{Frame, SnapshotId};
 use crate::record::MetadataRecord;
 
-/// Times of which only the order counts: see [`Raft::stop_clock`].
+/// Only the relative order of these values matters, see [`Raft::stop_clock`].
 const TIMING: Timing = Timing {
     election_timeout_ms: 1000,
     election_backoff_max_ms: 0,
@@ -22,19 +22,19 @@ const TIMING: Timing = Timing {
     fetch_max_wait_ms: 1000,
 };
 
-/// What leaves a replica.
+/// An outgoing message.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Said {
     Request(Request),
     Response(Response),
 }
 
-/// What one input led to.
+/// The result of one input.
 #[derive(Debug, Default)]
 pub(super) struct Outcome {
-    /// To whom, with which id, what.
+    /// Destination, id and message.
     pub(super) said: Vec<(i32, u64, Said)>,
-    /// Everything before this offset counts as committed for a state machine or a client.
+    /// The committed offset exposed to a state machine or client.
     pub(super) committed: Option<u64>,
 }
 
@@ -42,15 +42,15 @@ pub(super) struct Outcome {
 #[derive(Debug, Clone)]
 pub(super) struct Replica {
     pub(super) raft: Raft,
-    /// Every frame since the beginning, those behind a snapshot, too.
+    /// All frames, including those covered by a snapshot.
     pub(super) frames: Vec<Frame>,
     pub(super) snapshot: SnapshotId,
     pub(super) saved: HardState,
-    /// Whom this disk has voted for last, and when: what a crash must not undo.
+    /// The last vote and its epoch, which must survive a crash.
     pub(super) voted: Option<(i32, Voter)>,
-    /// What this disk knew to be committed, and must keep.
+    /// The committed offset that this disk must retain.
     pub(super) kept: u64,
-    /// The disk came after the cluster had begun.
+    /// Whether the disk was added after bootstrap.
     pub(super) joined: bool,
 }
 
@@ -69,14 +69,14 @@ impl Replica {
         Self { raft, frames, snapshot, saved, voted: None, kept: 0, joined }
     }
 
-    /// The process ends and starts again from what is on disk.
+    /// Restarts from the persisted state.
     pub(super) fn restart(&mut self, bounds: &Bounds) {
         let me = self.raft.me();
         self.raft = start(bounds, me, self.joined, self.saved, &self.frames, self.snapshot);
     }
 
-    /// Gives the engine an input and does what it wants, as `quorum::node` does: nothing is said before everything is on
-    /// disk. `history` is what the cluster has committed, in place of a snapshot's content.
+    /// Handles an input and its effects, persisting before sending as `quorum::node` does.
+    /// `history` is the cluster's committed log and stands in for snapshot contents.
     pub(super) fn handle(
         &mut self,
         bug: Option<Planted>,
@@ -135,7 +135,7 @@ impl Replica {
                 outcome.said.push((to, id, Said::Response(response)));
             }
             Effect::ServeFrames { to, id, response, offset, .. } => {
-                // One frame an answer: followers stop anywhere.
+                // Send one frame per response, so that followers can stop at any point.
                 let frame = self.frames.iter().find(|frame| frame.first_offset() == offset);
                 let response = with_frame(response, frame.cloned());
                 outcome.said.push((to, id, Said::Response(response)));
@@ -161,7 +161,7 @@ impl Replica {
         Ok(())
     }
 
-    /// The log is compacted up to what is committed.
+    /// Compacts the log up to the committed offset.
     pub(super) fn compact(&mut self) {
         let offset = self.raft.high_watermark();
         let last = self.frames.iter().rfind(|frame| frame.end_offset() <= offset);
@@ -219,7 +219,7 @@ fn start(
     raft
 }
 
-/// The voters that the last of these frames names that names any.
+/// Returns the last voter set in `frames`.
 fn voters_of<'a>(frames: impl IntoIterator<Item = &'a Frame>) -> Option<VoterSet> {
     let records = frames.into_iter().flat_map(Frame::records);
     let sets = records.filter_map(|record| match record {

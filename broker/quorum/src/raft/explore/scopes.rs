@@ -1,4 +1,4 @@
-//! The searches that are run, and what each planted bug needs to be found.
+//! Search scenarios, including one for each injected bug.
 
 use super::{Begun, Bounds, Budget};
 use crate::raft::Planted;
@@ -29,16 +29,17 @@ const NOTHING: Budget = Budget {
     snapshots: 0,
 };
 
-/// The followers have lost a leader that leads on.
+/// The followers have lost contact with a leader that is still running.
 const DESERTED: &[Begun] = &[Begun::Loses(1), Begun::Loses(2)];
-/// Node 1 leads and 2 follows it; node 0 has not heard of it, and leads on.
+/// Node 1 leads, 2 follows it, and 0 is a stale leader.
 const REPLACED: &[Begun] = &[Begun::Elected { node: 1, by: 2 }, Begun::Hears(2)];
-/// Nodes 0 and 1 have begun a cluster, and node 2 has never come: the log does not name its disk.
+/// Nodes 0 and 1 bootstrapped. Node 2 never started, so its directory id is unknown.
 const INCOMPLETE: &[Begun] =
     &[Begun::Elected { node: 0, by: 1 }, Begun::Hears(1), Begun::Fetches(1)];
-/// Nodes 1 and 2 have led one after the other, and nobody else has what they wrote.
+/// Nodes 1 and 2 led in turn, and neither replicated its writes.
 const RIVALS: &[Begun] = &[Begun::Elected { node: 1, by: 2 }, Begun::Elected { node: 2, by: 0 }];
-/// Node 1 leads again, and 0 follows it; 2 has a newer frame than those that 1 wrote at first, and has lost it.
+/// Node 1 leads again and 0 follows. Node 2 has lost its leader and has a frame newer than node 1's
+/// first ones.
 const RIVALS_AGAIN: &[Begun] = &[
     Begun::Elected { node: 1, by: 2 },
     Begun::Elected { node: 2, by: 0 },
@@ -48,7 +49,7 @@ const RIVALS_AGAIN: &[Begun] = &[
     Begun::Loses(2),
 ];
 
-/// Seconds: part of the tests.
+/// Returns the searches run by the tests, which take seconds.
 pub fn small() -> Vec<Bounds> {
     let timeouts = |timeouts| Budget { timeouts, ..NOTHING };
     vec![
@@ -68,7 +69,7 @@ pub fn small() -> Vec<Bounds> {
             name: "a cluster begins and a disk is lost",
             disks_known: false,
             led: false,
-            // Two of three disks may be left without a majority that the log names.
+            // With only two of three directories recorded, losing one may leave no majority.
             heal_every: 0,
             budget: Budget { lost_disks: 1, ..timeouts(2) },
             ..THREE
@@ -127,7 +128,7 @@ pub fn small() -> Vec<Bounds> {
     ]
 }
 
-/// Minutes in a release build: what `sim explore` runs.
+/// Returns the searches run by `sim explore`, which take minutes in a release build.
 pub fn wide() -> Vec<Bounds> {
     let more = |bounds: Bounds| {
         let Budget { timeouts, entries, changes, .. } = bounds.budget;
@@ -142,12 +143,12 @@ pub fn wide() -> Vec<Bounds> {
     small().into_iter().map(more).collect()
 }
 
-/// A small search that finds a planted bug.
+/// Returns a small search that finds `bug`.
 pub fn for_bug(bug: Planted) -> Bounds {
     let timeouts = |timeouts| Budget { timeouts, ..NOTHING };
     let (begun, budget): (&[Begun], Budget) = match bug {
         Planted::VoteNotDurable => (&[], Budget { crashes: 1, ..timeouts(2) }),
-        // The follower must not get the newer frame at once, too.
+        // The follower must not immediately receive the newer frame too.
         Planted::CommitOfOlderEpoch => (RIVALS_AGAIN, Budget { late: 1, ..timeouts(1) }),
         Planted::TruncateCommitted => (RIVALS, NOTHING),
         Planted::ObserverCounted => (DESERTED, Budget { entries: 1, ..NOTHING }),

@@ -11,23 +11,23 @@ use super::world::World;
 use crate::node::VoterChange;
 use crate::record::MetadataRecord;
 
-/// Something that happens.
+/// A state transition.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Step {
-    /// The message at this place of the network arrives; the answer comes at once, or late.
+    /// Delivers a message, with an immediate or delayed response.
     Deliver {
         index: usize,
         late_answer: bool,
     },
-    /// The message at this place is kept for later.
+    /// Delays a message.
     Delay {
         index: usize,
     },
-    /// The power fails while the receiver of a message has written epoch and vote, but no frame.
+    /// Cuts the power after the receiver persists epoch and vote, but before any frame.
     FailAt {
         index: usize,
     },
-    /// A node waits for an answer that cannot come, and asks again.
+    /// A node retries a request whose response was lost.
     AskAgain(i32),
     TimeOut(i32),
     Append(i32),
@@ -39,7 +39,7 @@ pub(super) enum Step {
 }
 
 impl World {
-    /// What may happen now.
+    /// Returns the enabled steps.
     pub(super) fn steps(&self) -> Vec<Step> {
         let left = &self.left;
         let mut steps = Vec::new();
@@ -90,7 +90,6 @@ impl World {
         }
     }
 
-    /// What a step is, in words.
     pub(super) fn describe(&self, step: Step) -> String {
         let message = |index: usize| {
             let message = &self.network[index];
@@ -109,7 +108,6 @@ impl World {
         }
     }
 
-    /// The world after a step.
     pub(super) fn after(&self, bounds: &Bounds, step: Step) -> Result<World, String> {
         let mut world = self.clone();
         spend(&mut world.left, step);
@@ -138,7 +136,7 @@ impl World {
             }
             Step::TimeOut(node) => self.time_out(bounds, node),
             Step::Append(node) => {
-                // Every entry is another one.
+                // Make each entry unique.
                 let entry = i64::from(node) * 100 + i64::from(self.left.entries);
                 let record = MetadataRecord::ProducerIds { next_producer_id: entry };
                 self.act(bounds, node, false, |raft| {
@@ -157,7 +155,7 @@ impl World {
                 Ok(())
             }
             Step::Change(node, change) => self.act(bounds, node, false, |raft| {
-                // A refusal is an answer like any other.
+                // A rejection is a valid outcome.
                 let _refused = raft.change_voters(0, change).is_err();
             }),
             Step::HandOver(node) => self.act(bounds, node, false, |raft| raft.resign(0)),
@@ -168,7 +166,7 @@ impl World {
         }
     }
 
-    /// Who sent a fetch that is late gives it up.
+    /// Makes the sender abandon a delayed fetch.
     fn ask_again_for(&mut self, bounds: &Bounds, index: usize) -> Result<(), String> {
         let message = &self.network[index];
         match &message.said {
@@ -183,7 +181,7 @@ impl World {
         }
     }
 
-    /// Epoch and vote are written before frames, and nothing is said before both are.
+    /// Simulates a power loss after epoch and vote are written, before frames and messages.
     fn fail_at(&mut self, bounds: &Bounds, index: usize) -> Result<(), String> {
         let message = self.network.remove(index);
         let node = message.to as usize;

@@ -1,15 +1,17 @@
-//! The engine without its clock: a timeout may come at any moment, so states that differ in times only are the same.
+//! Time abstraction. A timeout may fire at any moment, so states that differ only in time are
+//! equal.
 
 use super::super::Raft;
 use super::super::state::Role;
 
 /// At this time requests count as lost.
 pub(super) const REQUEST_TIMEOUT: u64 = 600;
-/// At this time everything else that waits has waited for too long.
+/// The time at which all other timers expire.
 pub(super) const ROLE_TIMEOUT: u64 = 1500;
 
 impl Raft {
-    /// Sets every time in the engine to one of three: past, [`REQUEST_TIMEOUT`] and [`ROLE_TIMEOUT`].
+    /// Sets every time in the engine to one of three: past, [`REQUEST_TIMEOUT`] and
+    /// [`ROLE_TIMEOUT`].
     pub(super) fn stop_clock(&mut self) {
         self.now = 0;
         self.random = super::super::random::Random::new(0);

@@ -11,29 +11,28 @@ use super::replica::{Replica, Said, voter};
 use super::timeless::ROLE_TIMEOUT;
 use crate::log::Frame;
 
-/// The most messages that one step may lead to: more would mean that replicas answer each other without end.
+/// Maximum messages per step. More would indicate an infinite exchange.
 const MAX_AT_ONCE: usize = 200;
 
-/// Something on its way.
+/// An in-flight message.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Message {
     pub(super) from: i32,
     pub(super) to: i32,
     pub(super) id: u64,
     pub(super) said: Said,
-    /// It arrives whenever it likes, even when nobody waits for it any more.
+    /// Whether it may arrive at any time, even after the request was abandoned.
     pub(super) late: bool,
 }
 
-/// All that there is at one moment.
 #[derive(Debug, Clone)]
 pub(super) struct World {
     pub(super) replicas: Vec<Rc<Replica>>,
-    /// Requests, and late answers. Other answers arrive at once.
+    /// Requests and delayed responses. Other responses arrive immediately.
     pub(super) network: Vec<Message>,
-    /// What anybody took for committed, and the epoch in which it was.
+    /// Frames that any node considered committed, with the epoch of the commit.
     pub(super) committed: Rc<Vec<(Frame, i32)>>,
-    /// Who led which epoch.
+    /// The leader of each epoch.
     pub(super) leaders: BTreeMap<i32, Voter>,
     pub(super) left: Budget,
 }
@@ -52,8 +51,8 @@ impl World {
         world
     }
 
-    /// One replica gets an input; what it answers arrives at once, what it asks is on its way. With `late` the first answer
-    /// is on its way, too.
+    /// Applies an input to a replica, delivering its responses and queuing its requests. With
+    /// `late`, the first response is queued too.
     pub(super) fn act(
         &mut self,
         bounds: &Bounds,
@@ -75,7 +74,6 @@ impl World {
         Err("replicas answer each other without end".to_owned())
     }
 
-    /// A message arrives.
     fn deliver(
         &mut self,
         bug: Option<Planted>,
@@ -116,7 +114,7 @@ impl World {
         Ok(())
     }
 
-    /// Answers, and the question of a leader whether an observer votes.
+    /// Returns `true` for responses and for a leader's probes of observers.
     fn is_at_once(&self, message: &Message) -> bool {
         match &message.said {
             Said::Response(_) => true,
@@ -135,7 +133,7 @@ impl World {
         0..self.replicas.len() as i32
     }
 
-    /// Time stands still again; messages that change nothing any more are lost.
+    /// Normalizes the clocks and drops messages that can have no effect.
     pub(super) fn tidy(&mut self) {
         for replica in &mut self.replicas {
             // Only a replica that has changed has a clock that moved or new requests.
@@ -180,7 +178,8 @@ impl World {
         }
     }
 
-    /// Whether a message can still change anything, or is paid for as a late one. Dropping others is what networks do.
+    /// Returns whether a message can still have an effect or was budgeted as late. Dropping others
+    /// is ordinary message loss.
     fn matters(&self, message: &Message) -> bool {
         let Said::Request(request) = &message.said else { return true };
         let (sender, receiver) = (self.raft(message.from), self.raft(message.to));
@@ -209,8 +208,8 @@ impl World {
         }
     }
 
-    /// Whether a follower waits for an answer that cannot come, or has nobody to ask; or a leader has voters that do not
-    /// know it.
+    /// Returns whether a follower awaits a lost response or has no contact, or a leader is unknown
+    /// to some voters.
     pub(super) fn waits_in_vain(&self, node: i32) -> bool {
         let raft = self.raft(node);
         if raft.leadership().is_some() {
@@ -247,7 +246,6 @@ impl World {
         !on_its_way && parked.is_none_or(|parked| parked.id != 1)
     }
 
-    /// A role's timeout.
     pub(super) fn time_out(&mut self, bounds: &Bounds, node: i32) -> Result<(), String> {
         self.act(bounds, node, false, |raft| raft.tick(ROLE_TIMEOUT))
     }

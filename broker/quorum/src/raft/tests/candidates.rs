@@ -1,4 +1,4 @@
-//! Asking for votes.
+//! Tests for candidates.
 
 use super::*;
 
@@ -6,7 +6,7 @@ const ELECTION_MS: u64 = 2000;
 
 #[test]
 fn a_majority_elects_and_one_vote_counts_once() {
-    // The voters, who says yes (again and again), whether that is enough.
+    // Cases: voters, granted votes with duplicates, whether elected.
     for (voters, votes, elected) in [
         (&[0][..], &[][..], true),
         (&[0, 1], &[], false),
@@ -26,7 +26,7 @@ fn a_majority_elects_and_one_vote_counts_once() {
 }
 
 #[test]
-fn an_epoch_is_used_up_only_when_a_majority_would_vote() {
+fn bumps_epoch_only_after_pre_vote_majority() {
     let mut one = One::new(&[0, 1, 2]);
     for _ in 0..5 {
         one.wait(ELECTION_MS);
@@ -37,7 +37,7 @@ fn an_epoch_is_used_up_only_when_a_majority_would_vote() {
     one.reply(2, None, yes(true));
     assert_eq!((one.raft.epoch(), one.campaigned()), (1, vec![(1, false), (2, false)]));
     assert_eq!(one.raft.hard_state().voted_for, Some(voter(0)));
-    // Nobody answers: another pre-vote, then another epoch.
+    // No responses: another pre-vote, then another epoch.
     one.wait(ELECTION_MS);
     assert_eq!(one.campaigned(), [(1, true), (2, true)]);
     one.reply(1, None, yes(true));
@@ -45,7 +45,7 @@ fn an_epoch_is_used_up_only_when_a_majority_would_vote() {
 }
 
 #[test]
-fn votes_of_another_time_do_not_count() {
+fn ignores_stale_votes() {
     let mut one = One::new(&[0, 1, 2]);
     one.wait(ELECTION_MS);
     one.reply(1, None, yes(false));
@@ -61,7 +61,7 @@ fn votes_of_another_time_do_not_count() {
 }
 
 #[test]
-fn a_candidate_follows_whoever_leads_a_newer_epoch() {
+fn candidate_follows_leader_of_newer_epoch() {
     for (leader, epoch) in [(Some(2), 7), (None, 7)] {
         let mut one = One::new(&[0, 1, 2]);
         one.wait(ELECTION_MS);
@@ -71,7 +71,7 @@ fn a_candidate_follows_whoever_leads_a_newer_epoch() {
 }
 
 #[test]
-fn a_lost_leader_is_believed_in_only_by_its_own_word() {
+fn ignores_peer_hints_about_lost_leader() {
     let mut one = One::following(&[0, 1, 2], 2, 1);
     one.wait(2 * ELECTION_MS);
     one.reply(1, Some(2), no(true));
@@ -80,9 +80,9 @@ fn a_lost_leader_is_believed_in_only_by_its_own_word() {
     assert_eq!(one.raft.leader(), Some(2));
 }
 
-/// It was removed while it was away, and does not know the leader as a voter.
+/// It was removed while offline and does not know the leader as a voter.
 #[test]
-fn a_removed_voter_asks_the_leader_that_others_name() {
+fn removed_voter_contacts_hinted_leader() {
     let mut one = One::following(&[0, 1, 2], 7, 1);
     one.wait(2 * ELECTION_MS);
     assert_eq!(one.campaigned(), [(1, true), (2, true)]);
@@ -92,7 +92,7 @@ fn a_removed_voter_asks_the_leader_that_others_name() {
     assert_eq!(one.raft.leader(), Some(7));
 }
 
-/// All voters that it knows are gone for good; only the configured contacts are left.
+/// All its known voters are permanently gone, leaving only the configured contacts.
 #[test]
 fn a_removed_voter_asks_its_contacts_when_its_voters_are_gone() {
     let mut one = One::new(&[0, 1]);
@@ -106,7 +106,7 @@ fn a_removed_voter_asks_its_contacts_when_its_voters_are_gone() {
 }
 
 #[test]
-fn who_is_no_voter_looks_for_a_leader_and_never_asks_for_votes() {
+fn observer_discovers_leader_and_never_campaigns() {
     let mut one = One::new(&[1, 2]);
     for _ in 0..20 {
         one.wait(ELECTION_MS);

@@ -12,7 +12,7 @@ fn remove(id: i32) -> VoterChange {
     VoterChange::Remove(voter(id))
 }
 
-/// What came of a change, if that is known already.
+/// Requests a change and returns its result, if already known.
 fn change(one: &mut One, change: VoterChange) -> Option<Changed> {
     one.effects.clear();
     match one.raft.change_voters(one.now, change) {
@@ -52,7 +52,7 @@ fn ids(one: &One) -> Vec<i32> {
 }
 
 #[test]
-fn a_voter_is_added_once_a_majority_of_the_new_set_is_there() {
+fn adds_voter_once_new_majority_is_online() {
     let mut one = with_observer(Some(no(true)));
     assert_eq!(change(&mut one, ADD), None);
     one.fetched(1);
@@ -67,7 +67,7 @@ fn a_voter_is_added_once_a_majority_of_the_new_set_is_there() {
 }
 
 #[test]
-fn what_makes_no_sense_is_refused_at_once() {
+fn rejects_invalid_changes_immediately() {
     use ChangeVotersError as Error;
     let other_disk = Voter { id: 1, directory_id: Uuid([99; 16]) };
     let no_disk = Voter { id: 7, directory_id: Uuid::ZERO };
@@ -95,7 +95,7 @@ fn an_observer_becomes_a_voter_only_when_it_would_vote() {
     let mut one = with_observer(Some(never));
     let refused = Some(Err(ChangeVotersError::NeverVotes(7)));
     assert_eq!(change(&mut one, ADD), refused);
-    // It is asked again: it may have been started anew as a controller.
+    // It is probed again, since it may have restarted as a controller.
     one.fetched(7);
     assert_eq!(one.campaigned(), [(7, true)]);
     let mut silent = with_observer(None);
@@ -112,7 +112,7 @@ fn an_observer_that_is_far_behind_does_not_become_a_voter() {
     assert_eq!(change(&mut one, ADD), Some(Err(ChangeVotersError::NotCaughtUp(7))));
 }
 
-/// One of three has just died, which nobody knows yet. Without the other one nothing would be committed any more.
+/// One of three voters has died undetected. Removing another would lose the quorum.
 #[test]
 fn a_voter_that_the_quorum_needs_is_not_removed() {
     let mut one = One::active(&ALL);
@@ -124,15 +124,15 @@ fn a_voter_that_the_quorum_needs_is_not_removed() {
     one.wait(1000);
     let refused = ChangeVotersError::NoMajority { live: 1, needed: 2 };
     assert_eq!((result(&one), ids(&one)), (Some(Err(refused)), vec![0, 1, 2]));
-    // The dead one can go.
+    // The dead voter can be removed.
     assert_eq!(change(&mut one, remove(2)), None);
     one.fetched(1);
     assert_eq!((result(&one), ids(&one)), (Some(Ok(3)), vec![0, 1]));
 }
 
-/// Nodes 3 and 4 have never come, so the log does not name their disks. Each can be removed while the other one is in the set.
+/// Nodes 3 and 4 never started and have no directory ids. Either can be removed first.
 #[test]
-fn a_voter_that_never_came_counts_as_absent() {
+fn never_started_voter_counts_as_absent() {
     let unnamed = |id| Voter { id, directory_id: Uuid::ZERO };
     let set = VoterSet::new([voter(0)].into_iter().chain((1..5).map(unnamed)));
     let mut one = One::among(set, HardState::default(), &[]);
@@ -158,9 +158,9 @@ fn a_voter_that_never_came_counts_as_absent() {
     assert_eq!((result(&one), ids(&one)), (Some(Ok(4)), vec![0, 1, 2]));
 }
 
-/// Node 1 has a new disk, and the set names the lost one: who fetches from there is no voter.
+/// Node 1 has a new disk, but the voter set names the lost one.
 #[test]
-fn a_new_disk_does_not_stand_for_the_lost_one() {
+fn new_directory_does_not_count_as_old_voter() {
     let new_disk = Voter { id: 1, directory_id: Uuid([99; 16]) };
     let mut one = One::active(&ALL);
     assert_eq!(change(&mut one, remove(2)), None);
@@ -210,9 +210,9 @@ fn a_change_ends_with_the_leadership() {
     assert!(one.effects.iter().any(|effect| matches!(effect, Effect::Deposed)));
 }
 
-/// The voters follow the log: forwards, back when it is cut, and from its beginning when it is compacted.
+/// The voter set tracks appends, truncation and compaction.
 #[test]
-fn the_newest_set_in_the_log_counts() {
+fn latest_voter_set_in_log_applies() {
     let set = |ids: &[i32]| VoterSet::new(ids.iter().map(|id| voter(*id)));
     let frame = |offset, ids: &[i32]| {
         let voters = ids.iter().map(|id| voter(*id)).collect();

@@ -1,4 +1,4 @@
-//! What a follower takes from whom.
+//! Tests for followers.
 
 use super::*;
 
@@ -7,7 +7,7 @@ const FETCH_TIMEOUT_MS: u64 = 2000;
 
 #[test]
 fn the_leader_of_the_newest_epoch_is_followed() {
-    // What 1 says after 2 has said that it leads epoch 5.
+    // Node 1 claims leadership after node 2 has announced epoch 5.
     for (epoch, answer, leader) in [(4, STALE, 2), (6, Answer::Noted, 1)] {
         let mut one = One::following(&ALL, 2, 5);
         assert_eq!(one.ask(1, epoch, Call::BeginEpoch), Some(answer));
@@ -16,7 +16,7 @@ fn the_leader_of_the_newest_epoch_is_followed() {
 }
 
 #[test]
-fn the_first_that_a_leader_names_asks_for_votes_at_once() {
+fn preferred_successor_campaigns_immediately() {
     for (from, epoch, preferred, campaigns) in [
         (2, 5, vec![0, 1], true),
         (2, 5, vec![1, 0], false),
@@ -41,7 +41,7 @@ fn the_first_that_a_leader_names_asks_for_votes_at_once() {
 }
 
 #[test]
-fn a_leader_is_given_up_only_when_it_does_not_answer() {
+fn abandons_leader_only_when_unresponsive() {
     let mut one = One::following(&ALL, 2, 5);
     for _ in 0..10 {
         one.wait(FETCH_TIMEOUT_MS - 1);
@@ -53,7 +53,7 @@ fn a_leader_is_given_up_only_when_it_does_not_answer() {
 }
 
 #[test]
-fn answers_that_nobody_waits_for_change_nothing() {
+fn ignores_unsolicited_responses() {
     let answer = |offset| Answer::Fetch {
         offset,
         last_epoch: 0,
@@ -81,7 +81,7 @@ fn answers_that_nobody_waits_for_change_nothing() {
 }
 
 #[test]
-fn what_is_committed_never_falls_and_is_on_disk() {
+fn high_watermark_is_monotonic_and_durable() {
     let mut one = One::following(&ALL, 2, 5);
     for (epochs, said, known) in
         [(&[5, 5][..], 1, 1), (&[], 0, 1), (&[5], 9, 3), (&[], 9, 3), (&[5], 9, 4)]
@@ -94,7 +94,7 @@ fn what_is_committed_never_falls_and_is_on_disk() {
 }
 
 #[test]
-fn frames_that_do_not_fit_are_not_taken() {
+fn rejects_frames_that_do_not_continue_log() {
     for frames in [vec![entry(1, 5)], vec![entry(0, 6)], vec![entry(0, 5), entry(5, 5)]] {
         let fits = u64::from(frames[0] == entry(0, 5));
         let mut one = One::following(&ALL, 2, 5);
@@ -104,8 +104,8 @@ fn frames_that_do_not_fit_are_not_taken() {
 }
 
 #[test]
-fn a_log_is_cut_where_it_parts_from_the_leaders() {
-    // Frames of epochs 1, 1, 3, 3; the leader's answer; what is left.
+fn truncates_at_divergence() {
+    // The log has epochs 1, 1, 3, 3. Cases: the leader's response and the frames left.
     for (epoch, end_offset, left) in [(3, 3, 3), (1, 2, 2), (1, 1, 1), (2, 9, 2), (0, 0, 0)] {
         let state = HardState { epoch: 3, voted_for: None };
         let mut one = One::opened(&ALL, state, &[1, 1, 3, 3]);
@@ -116,7 +116,7 @@ fn a_log_is_cut_where_it_parts_from_the_leaders() {
 }
 
 #[test]
-fn what_is_committed_is_never_cut() {
+fn never_truncates_committed_frames() {
     let mut one = One::following(&ALL, 2, 5);
     one.receive(2, &[5, 5], 2);
     one.receive_fetched(2, 2, Fetched::Diverging { epoch: 5, end_offset: 1 });
@@ -133,7 +133,7 @@ fn part(offset: u64, position: u64, bytes: &'static [u8]) -> Answer {
 }
 
 #[test]
-fn a_snapshot_is_put_together_from_its_parts() {
+fn assembles_snapshot_from_chunks() {
     let mut one = One::following(&ALL, 2, 5);
     one.receive_fetched(2, 9, Fetched::Snapshot { offset: 9, epoch: 4 });
     one.reply(2, Some(2), part(9, 0, b"ab"));
@@ -153,7 +153,7 @@ fn a_snapshot_is_put_together_from_its_parts() {
 }
 
 #[test]
-fn a_snapshot_that_goes_wrong_is_begun_anew() {
+fn restarts_failed_snapshot_download() {
     let missing = Answer::Refused(Refusal::UnknownSnapshot);
     for answer in [missing, part(9, 0, b""), part(9, 0, b"abcde")] {
         let mut one = One::following(&ALL, 2, 5);
@@ -164,7 +164,7 @@ fn a_snapshot_that_goes_wrong_is_begun_anew() {
         let asked = one.sent().pop();
         assert!(matches!(asked, Some((2, Call::Fetch { offset: 0, .. }))), "{answer:?} {asked:?}");
     }
-    // Parts of another snapshot, or from another place, are left out.
+    // Chunks with the wrong snapshot or position are ignored.
     for answer in [part(8, 0, b"ab"), part(9, 1, b"ab")] {
         let mut one = One::following(&ALL, 2, 5);
         one.receive_fetched(2, 9, Fetched::Snapshot { offset: 9, epoch: 4 });
@@ -176,7 +176,7 @@ fn a_snapshot_that_goes_wrong_is_begun_anew() {
 }
 
 #[test]
-fn a_snapshot_behind_what_is_committed_is_not_taken() {
+fn ignores_snapshot_below_high_watermark() {
     let mut one = One::following(&ALL, 2, 5);
     one.receive(2, &[5, 5], 2);
     one.receive_fetched(2, 2, Fetched::Snapshot { offset: 1, epoch: 5 });

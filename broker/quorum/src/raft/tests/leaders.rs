@@ -1,4 +1,4 @@
-//! What a leader commits, answers and gives up.
+//! Tests for leaders.
 
 use super::*;
 
@@ -19,7 +19,7 @@ fn fetched(answer: Option<Answer>) -> Option<Fetched> {
 }
 
 #[test]
-fn a_new_leader_says_so_and_names_the_disks_that_elected_it() {
+fn new_leader_announces_itself_and_records_directory_ids() {
     let mut one = One::leading(&[0, 1, 2]);
     let sent = one.sent();
     for peer in [1, 2] {
@@ -27,14 +27,14 @@ fn a_new_leader_says_so_and_names_the_disks_that_elected_it() {
     }
     assert!(one.raft.voters().in_log());
     assert_eq!((one.raft.log().end(), one.raft.high_watermark()), (BEGUN, 0));
-    // Who does not fetch is reminded.
+    // The announcement is repeated to voters that do not fetch.
     one.fetched(1);
     one.wait(1000);
     assert_eq!(one.sent(), [(2, Call::BeginEpoch)]);
 }
 
 #[test]
-fn what_a_majority_has_on_disk_is_committed() {
+fn commits_offset_durable_on_majority() {
     // Voters, their fetches in order, and the high watermark after them, of a log that ends at 4.
     for (voters, fetches, expected) in [
         (&[0][..], &[][..], 4),
@@ -58,7 +58,7 @@ fn what_a_majority_has_on_disk_is_committed() {
 }
 
 #[test]
-fn frames_of_older_epochs_are_committed_with_one_of_the_leaders_own() {
+fn older_epochs_commit_only_with_current_epoch_frame() {
     let mut one = One::opened(&[0, 1, 2], HardState { epoch: 1, voted_for: None }, &[1, 1]);
     one.lead();
     one.ask(1, 2, fetch(2, 1));
@@ -68,7 +68,7 @@ fn frames_of_older_epochs_are_committed_with_one_of_the_leaders_own() {
 }
 
 #[test]
-fn another_disk_of_a_voter_counts_for_nothing() {
+fn ignores_fetch_from_wrong_directory() {
     let mut one = One::leading(&[0, 1, 2]);
     let other = Voter { id: 1, directory_id: Uuid([99; 16]) };
     one.ask_as(other, 1, fetch(BEGUN, 1));
@@ -78,7 +78,7 @@ fn another_disk_of_a_voter_counts_for_nothing() {
 }
 
 #[test]
-fn a_leader_that_hears_from_no_majority_resigns() {
+fn leader_resigns_on_loss_of_quorum() {
     let snapshot = Call::FetchSnapshot { offset: 5, snapshot_epoch: 1, position: 0, max_bytes: 1 };
     for (voters, calls, stays) in [
         (&[0][..], &[][..], true),
@@ -101,7 +101,7 @@ fn a_leader_that_hears_from_no_majority_resigns() {
 }
 
 #[test]
-fn a_fetch_waits_for_something_new_or_for_its_time() {
+fn parks_fetch_until_data_or_timeout() {
     let mut one = One::active(&[0, 1, 2]);
     assert_eq!(fetched(one.fetched(1)), None);
     append(&mut one);
@@ -122,7 +122,7 @@ fn a_fetch_waits_for_something_new_or_for_its_time() {
 }
 
 #[test]
-fn who_resigns_names_the_furthest_first_and_keeps_nobody_waiting() {
+fn resignation_ranks_successors_and_completes_fetches() {
     let mut one = One::active(&[0, 1, 2, 3]);
     append(&mut one);
     one.fetched(2);
@@ -146,7 +146,7 @@ fn leader_of_epoch_4() -> One {
 }
 
 #[test]
-fn a_fetch_from_another_log_learns_where_the_logs_part() {
+fn divergent_fetch_returns_divergence_point() {
     for (offset, last_epoch, (epoch, end_offset)) in [
         (9, 9, (4, 5)),
         (7, 4, (4, 5)),
@@ -162,7 +162,7 @@ fn a_fetch_from_another_log_learns_where_the_logs_part() {
 }
 
 #[test]
-fn a_fetch_from_before_the_log_learns_of_the_snapshot() {
+fn fetch_before_log_start_returns_snapshot_id() {
     let whole = Some(Fetched::Snapshot { offset: 3, epoch: 3 });
     let frames = Some(Fetched::Frames(Vec::new()));
     for (offset, last_epoch, expected) in

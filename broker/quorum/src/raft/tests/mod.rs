@@ -1,4 +1,4 @@
-//! One engine, and whatever others say to it. Many scenarios are those of Apache Kafka's own tests of KRaft.
+//! Single-engine tests. Many scenarios come from Apache Kafka's KRaft tests.
 
 mod candidates;
 mod changes;
@@ -14,7 +14,7 @@ use super::{HardState, LogView, Raft, RaftConfig, Timing, Voter, VoterHistory, V
 use crate::log::{Frame, SnapshotId};
 use crate::record::MetadataRecord;
 
-/// A voter on the disk that it has had from the start.
+/// Returns a voter with its original directory id.
 pub(super) fn voter(id: i32) -> Voter {
     Voter { id, directory_id: Uuid([id as u8 + 1; 16]) }
 }
@@ -27,7 +27,7 @@ pub(super) fn entry(offset: u64, epoch: i32) -> Frame {
 pub(super) struct One {
     pub(super) raft: Raft,
     pub(super) now: u64,
-    /// What it wanted done, apart from what concerns the log.
+    /// Emitted effects, excluding log operations.
     pub(super) effects: Vec<Effect>,
     asked: u64,
 }
@@ -60,7 +60,7 @@ impl One {
         Self { raft, now: 0, effects: Vec::new(), asked: 0 }
     }
 
-    /// Leads epoch 1; its first frames are committed as far as a majority needs no others.
+    /// Creates a leader of epoch 1 from which no follower has fetched.
     pub(super) fn leading(voters: &[i32]) -> Self {
         let mut one = Self::new(voters);
         one.lead();
@@ -78,7 +78,7 @@ impl One {
         assert_eq!(self.raft.leader(), Some(0));
     }
 
-    /// Leads, and everybody has everything.
+    /// Creates a leader whose followers have caught up.
     pub(super) fn active(voters: &[i32]) -> Self {
         let mut one = Self::leading(voters);
         for _ in 0..2 {
@@ -111,14 +111,14 @@ impl One {
         }
     }
 
-    /// Time passes, and is looked at once.
+    /// Advances the clock and ticks once.
     pub(super) fn wait(&mut self, ms: u64) {
         self.now += ms;
         self.raft.tick(self.now);
         self.run();
     }
 
-    /// A voter asks; gives the answer that comes at once.
+    /// Sends a voter's request and returns the immediate response, if any.
     pub(super) fn ask(&mut self, from: i32, epoch: i32, call: Call) -> Option<Answer> {
         self.ask_as(voter(from), epoch, call).map(|response| response.answer)
     }
@@ -143,7 +143,7 @@ impl One {
         })
     }
 
-    /// Somebody answers the newest request, in this replica's epoch.
+    /// Responds to the latest request in the current epoch.
     pub(super) fn reply(&mut self, from: i32, leader: Option<i32>, answer: Answer) {
         self.reply_in(self.raft.epoch(), from, leader, answer);
     }
@@ -168,13 +168,13 @@ impl One {
         self.reply(leader, Some(leader), answer);
     }
 
-    /// A replica has fetched everything, and says so.
+    /// Sends a fetch at the log end.
     pub(super) fn fetched(&mut self, from: i32) -> Option<Answer> {
         let (offset, last_epoch) = (self.raft.log().end(), self.raft.log().last_epoch());
         self.ask(from, self.raft.epoch(), fetch(offset, last_epoch))
     }
 
-    /// Requests since the last look.
+    /// Returns the requests sent since the last call.
     pub(super) fn sent(&mut self) -> Vec<(i32, Call)> {
         let effects = std::mem::take(&mut self.effects);
         let sent = effects.into_iter().filter_map(|effect| match effect {
@@ -184,7 +184,7 @@ impl One {
         sent.collect()
     }
 
-    /// Requests for votes since the last look: to whom, and whether they were for a pre-vote.
+    /// Returns the destination and pre-vote flag of each new vote request.
     pub(super) fn campaigned(&mut self) -> Vec<(i32, bool)> {
         let sent = self.sent().into_iter();
         let votes = sent.filter_map(|(to, call)| match call {

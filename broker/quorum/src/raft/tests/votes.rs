@@ -1,10 +1,10 @@
-//! Who gets a vote.
+//! Tests for granting votes.
 
 use super::*;
 
 const ALL: [i32; 3] = [0, 1, 2];
 
-/// A replica of epoch 5 with frames of the epochs 1 and 3, which has voted for somebody or not.
+/// Creates a replica in epoch 5 with frames of epochs 1 and 3.
 fn of_epoch_5(voted_for: Option<i32>) -> One {
     One::opened(&ALL, HardState { epoch: 5, voted_for: voted_for.map(voter) }, &[1, 3])
 }
@@ -23,7 +23,7 @@ fn the_log_of_a_candidate_must_not_be_behind() {
 }
 
 #[test]
-fn an_epoch_has_one_vote_and_a_newer_one_has_another() {
+fn grants_one_vote_per_epoch() {
     for (voted_for, epoch, granted) in [
         (None, 5, true),
         (Some(1), 5, true),
@@ -70,7 +70,7 @@ fn a_pre_vote_changes_nothing_and_needs_a_voter_without_a_leader() {
 }
 
 #[test]
-fn who_has_a_leader_votes_for_nobody_else_in_its_epoch() {
+fn follower_rejects_votes_in_its_epoch() {
     let mut follower = One::following(&ALL, 2, 5);
     assert_eq!(follower.ask(1, 5, vote(9, 9)), Some(no(false)));
     assert_eq!(follower.raft.leader(), Some(2));
@@ -85,7 +85,7 @@ fn who_has_a_leader_votes_for_nobody_else_in_its_epoch() {
 }
 
 #[test]
-fn who_has_led_or_asked_for_votes_keeps_its_own() {
+fn former_leader_or_candidate_keeps_its_vote() {
     let mut resigned = One::active(&ALL);
     resigned.raft.resign(resigned.now);
     assert_eq!(resigned.ask(1, 1, vote(9, 9)), Some(no(false)));
@@ -98,7 +98,7 @@ fn who_has_led_or_asked_for_votes_keeps_its_own() {
 }
 
 #[test]
-fn a_vote_for_another_disk_of_this_node_is_refused() {
+fn rejects_vote_request_for_other_directory() {
     let mut one = One::new(&ALL);
     let to_directory = Uuid([42; 16]);
     let cluster_id = "c".into();
@@ -113,9 +113,9 @@ fn a_vote_for_another_disk_of_this_node_is_refused() {
     );
 }
 
-/// Directory ids are not known, and this disk holds a part of the log again that another disk had acknowledged whole.
+/// Directory ids are unknown, and this disk has only part of what its predecessor acknowledged.
 #[test]
-fn a_disk_that_the_log_does_not_name_has_no_vote() {
+fn unrecorded_directory_cannot_vote() {
     let voters = [voter(0), voter(1), voter(2)];
     let unnamed = |voter: Voter| match voter.id {
         0 => Voter { directory_id: Uuid::ZERO, ..voter },

@@ -1,4 +1,4 @@
-//! One pass over what a session's fetch looks at.
+//! One read pass of a session fetch.
 
 use protocol::messages::FetchResponse;
 use protocol::messages::fetch_response::{FetchableTopicResponse, PartitionData};
@@ -10,20 +10,20 @@ use crate::partition::{Partition, ReadRequest, Reader, part};
 use crate::session::CloseReason;
 use crate::throttle::{Allowance, Limits};
 
-/// What one pass over the list gave.
+/// The result of one pass over the list.
 pub(super) struct Round {
     response: FetchResponse,
     pub(super) bytes: usize,
     pub(super) has_news: bool,
     pub(super) must_block: bool,
-    /// What goes to replicas that a throttle limits.
+    /// Bytes sent to throttled replicas.
     limited: Vec<(Limits, usize)>,
-    /// When what a throttle holds back may go, in ms from now.
+    /// Milliseconds until throttled data may be sent.
     pub(super) retry_after_ms: Option<u64>,
 }
 
 impl SessionFetch {
-    /// Reads what is listed and what has news. With `cached` no disk is waited for.
+    /// Reads listed and changed partitions. With `cached`, never blocks on disk.
     pub(super) fn read(&self, cached: bool) -> Round {
         let request = &self.fetch.request;
         let max_bytes = usize::try_from(request.max_bytes).unwrap_or(0).min(MAX_RESPONSE_BYTES);
@@ -44,7 +44,7 @@ impl SessionFetch {
         state.list(self.session.news.take(), list);
         for slot in &*list {
             let Some(entry) = state.entries.get(slot) else { continue };
-            // Before the look: what comes during it is seen now or told again.
+            // Reset before reading, so that a concurrent change is either seen or signalled again.
             entry.watched.looked_at();
             let mut asked = part(&entry.wanted, self.fetch.reader, max_bytes, round.bytes);
             let limits = self.limit(&entry.partition, &mut asked, &mut round);
@@ -56,7 +56,7 @@ impl SessionFetch {
             let told = (read.high_watermark, read.log_start_offset);
             let tells = failed || read.diverging.is_some() || read.slice.len > 0;
             let moved = entry.told != Some(told);
-            // Whoever deleted records waits for all replicas to have done so.
+            // DeleteRecords waits for all replicas to advance their log start.
             round.has_news |= entry.told.is_some_and(|(_, start)| start != told.1);
             round.has_news |= moved && entry.told.is_some() && self.fetch.broker.reads_near;
             if read.slice.len == 0 && (round.bytes > 0 || held_back) {
@@ -74,7 +74,7 @@ impl SessionFetch {
         round
     }
 
-    /// Asks for no more than a throttle lets go, when the follower is not in sync.
+    /// Caps the read at the throttle's allowance if the follower is out of sync.
     fn limit(&self, partition: &Partition, asked: &mut ReadRequest, round: &mut Round) -> Limits {
         let Reader::Follower { id, .. } = self.fetch.reader else { return Limits::default() };
         let limits = partition.limits_of_sending(id);
@@ -87,7 +87,8 @@ impl SessionFetch {
             Allowance::Bytes(bytes) => {
                 let taken: usize = round.limited.iter().map(|(_, bytes)| bytes).sum();
                 let left = usize::try_from(bytes).unwrap_or(usize::MAX).saturating_sub(taken);
-                // A batch that is larger than what may go must go all the same, or it never would: the debt is paid later.
+                // Send an oversized batch anyway, or it would never be sent. The debt is repaid
+                // later.
                 asked.range.min_one |= asked.range.max_bytes > 0;
                 asked.range.min_one &= left > 0;
                 asked.range.max_bytes = asked.range.max_bytes.min(left);
@@ -101,7 +102,7 @@ impl SessionFetch {
         limits
     }
 
-    /// The session as it is once the follower has this answer.
+    /// Encodes the response and updates the session accordingly.
     pub(super) fn encode(&self, round: Round) -> Result<Vec<Segment>, CloseReason> {
         let mut round = round;
         if !round.limited.is_empty() {

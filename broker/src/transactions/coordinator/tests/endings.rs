@@ -11,7 +11,7 @@ async fn each_leader_gets_the_markers_of_its_partitions() {
 }
 
 #[tokio::test]
-async fn what_is_open_ends_when_transactions_are_turned_off() {
+async fn disabling_transactions_ends_open_ones() {
     let mut world = World::start(&Arc::new(TestLog::new(true)), &[]);
     let producer = world.init("a").await.unwrap();
     assert_eq!(world.add("a", producer, &[0]).await, ErrorCode::NONE);
@@ -50,7 +50,7 @@ async fn a_transaction_ends_without_the_partitions_that_were_deleted() {
 }
 
 #[tokio::test]
-async fn a_transaction_that_nobody_ends_is_aborted() {
+async fn aborts_abandoned_transaction() {
     let often = ("transaction.abort.timed.out.transaction.cleanup.interval.ms", "1");
     let world = World::start(&Arc::new(TestLog::new(true)), &[often]);
     let id = Str::from("a");

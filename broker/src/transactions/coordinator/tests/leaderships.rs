@@ -3,7 +3,7 @@ use protocol::messages::ListTransactionsRequest;
 use super::*;
 
 #[tokio::test]
-async fn the_next_leader_ends_what_the_one_before_began_to_end() {
+async fn new_leader_completes_prepared_transaction() {
     let mut world = World::start(&Arc::new(TestLog::new(true)), &[]);
     let producer = world.init("a").await.unwrap();
     assert_eq!(world.add("a", producer, &[0, 1]).await, ErrorCode::NONE);
@@ -21,9 +21,9 @@ async fn the_next_leader_ends_what_the_one_before_began_to_end() {
     assert_eq!((again.id, again.epoch), (producer.id, producer.epoch + 1));
 }
 
-/// `kafka-transactions find-hanging` takes the open transactions of a producer that is not listed for ones that nobody ends.
+/// `kafka-transactions find-hanging` treats an unlisted producer's transactions as hanging.
 #[tokio::test]
-async fn an_incomplete_list_is_refused() {
+async fn list_fails_when_incomplete() {
     let log = Arc::new(TestLog::new(true));
     log.failures.lock().extend([ErrorCode::KAFKA_STORAGE_ERROR; 1_000]);
     let mut world = World::start(&log, &[]);
@@ -47,7 +47,7 @@ async fn an_incomplete_list_is_refused() {
 }
 
 #[tokio::test]
-async fn whoever_waits_is_sent_to_the_next_leader() {
+async fn redirects_waiters_to_new_leader() {
     let mut world = World::start(&Arc::new(TestLog::new(false)), &[]);
     let (coordinator, log) = (world.coordinator.clone(), Arc::clone(&world.log));
     let (id, ask) = ("a".into(), Initialize { timeout_ms: Some(1_000), expected: None });
@@ -62,7 +62,7 @@ async fn whoever_waits_is_sent_to_the_next_leader() {
 }
 
 #[tokio::test]
-async fn a_producer_is_answered_in_time_and_has_its_id_when_replicas_have_the_record() {
+async fn timed_out_init_applies_once_replicated() {
     let world = World::start(&Arc::new(TestLog::new(false)), &[("request.timeout.ms", "20")]);
     assert_eq!(world.init("a").await, Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
     let unknown = ErrorCode::TRANSACTIONAL_ID_NOT_FOUND.0;

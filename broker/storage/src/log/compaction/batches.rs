@@ -8,14 +8,14 @@ use super::super::read::{copy, read_error};
 use super::super::segment::Segment;
 use super::super::walk::WalkError;
 
-/// Bytes read at once; a longer batch is read whole.
+/// Bytes per read. A larger batch is read whole.
 const CHUNK_BYTES: u64 = 1024 * 1024;
 
 pub(super) struct SegmentBatches<'a> {
     segment: &'a Segment,
     /// Where the next batch begins.
     position: u64,
-    /// Read already, from there on.
+    /// Buffered data from `position`.
     chunk: Bytes,
 }
 
@@ -24,7 +24,8 @@ impl<'a> SegmentBatches<'a> {
         Self { segment, position: 0, chunk: Bytes::new() }
     }
 
-    /// The next batch, if it is as it was written: compaction would give a damaged one a right CRC.
+    /// Returns the next batch after verifying it, since compaction would give a corrupt one a valid
+    /// CRC.
     pub(super) fn next(&mut self) -> Result<Option<Batch>, ReadError> {
         loop {
             let needed = match Batch::parse(&self.chunk) {

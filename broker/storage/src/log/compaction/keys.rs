@@ -5,28 +5,27 @@ use std::hash::{BuildHasher, RandomState};
 use protocol::records::{Batch, Compression};
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
-/// Of so many slots eleven twelfths are used at most: beyond that a lookup looks at too many.
+/// The maximum load factor. Above it, probing gets too slow.
 const LOAD: (usize, usize) = (11, 12);
 /// Slots of the smallest table.
 const MIN_SLOTS: usize = 64;
 /// Keys of a batch whose slots are prefetched: more would push the first ones out of the cache.
 const MAX_PREFETCHED: usize = 2048;
 
-/// Bytes that one slot takes.
 const SLOT_BYTES: usize = size_of::<Slot>();
 
-/// A key, by a part of its hash, and its newest offset.
+/// A key's fingerprint and latest offset.
 #[derive(Debug, Clone, Copy, Default)]
 struct Slot {
     print: [u32; 2],
-    /// Less the first offset, plus 1: 0 is a free slot.
+    /// The offset relative to the first, plus 1. 0 marks a free slot.
     offset: u32,
 }
 
 /// The newest offset of each key of a part of a log.
 ///
-/// Keys are known by 128 bits of a seeded hash: one half says where to look, the other one is compared. Among billions of keys two are
-/// not taken for one.
+/// Keys are identified by a seeded 128-bit hash. One half selects the slot and the other is
+/// compared, so collisions are negligible even for billions of keys.
 #[derive(Debug)]
 pub struct KeyOffsets {
     slots: Vec<Slot>,
@@ -34,13 +33,13 @@ pub struct KeyOffsets {
     used: usize,
     first: i64,
     end: i64,
-    /// After the newest record that was noted. It may be past `end`, in a batch that had no room for all of its keys.
+    /// The offset after the last inserted record. Exceeds `end` if the table filled mid-batch.
     noted_to: i64,
     seed: u64,
 }
 
 impl KeyOffsets {
-    /// A table that takes up to so many bytes (`log.cleaner.dedupe.buffer.size`), once it is used.
+    /// Creates a lazily allocated table of up to `max_bytes` (`log.cleaner.dedupe.buffer.size`).
     pub fn new(max_bytes: usize) -> Self {
         Self {
             slots: Vec::new(),
@@ -53,7 +52,7 @@ impl KeyOffsets {
         }
     }
 
-    /// Begins anew for up to `records` records from an offset on.
+    /// Resets the table for up to `records` records from offset `first`.
     pub(super) fn begin(&mut self, first: i64, records: u64) {
         let wanted = usize::try_from(records).unwrap_or(usize::MAX) / LOAD.0;
         let slots = wanted.saturating_mul(LOAD.1).saturating_add(MIN_SLOTS).min(self.max_slots);
@@ -61,22 +60,22 @@ impl KeyOffsets {
         (self.used, self.first, self.end, self.noted_to) = (0, first, first, first);
     }
 
-    /// The records before this offset are in the table.
+    /// Returns the offset before which all records are indexed.
     pub(super) fn end(&self) -> i64 {
         self.end
     }
 
-    /// No record in the table is at or after this offset.
+    /// Returns the offset after the last inserted record.
     pub(super) fn noted_to(&self) -> i64 {
         self.noted_to
     }
 
-    /// All records before `end` are in the table.
+    /// Marks all records before `end` as indexed.
     pub(super) fn set_end(&mut self, end: i64) {
         self.end = end;
     }
 
-    /// Notes a record that is newer than all others so far; `false`: there is no room.
+    /// Inserts a record, in offset order. Returns `false` if the table is full.
     pub(super) fn put(&mut self, key: &[u8], offset: i64) -> bool {
         let Some(relative) = u32::try_from(offset - self.first + 1).ok() else { return false };
         let (at, print) = self.find(key);
@@ -97,8 +96,8 @@ impl KeyOffsets {
         (offset != 0).then(|| self.first + i64::from(offset) - 1)
     }
 
-    /// Loads the slots of a batch's keys into the processor's cache. The table is far larger than that cache: these loads wait for
-    /// the memory together, lookups would wait one after the other. A compressed batch is not worth decompressing for it.
+    /// Prefetches the slots of a batch's keys, so that their cache misses overlap. Compressed
+    /// batches are not worth decompressing for this.
     pub(super) fn prefetch(&self, batch: &Batch) {
         if !matches!(batch.header().compression(), Ok(Compression::None)) {
             return;
@@ -112,10 +111,10 @@ impl KeyOffsets {
         std::hint::black_box(starts.iter().fold(0, |all, &at| all ^ self.slots[at].offset));
     }
 
-    /// The slot at which the search for a key starts, and what is compared.
+    /// Returns the key's starting slot and fingerprint.
     fn hash(&self, key: &[u8]) -> (usize, [u32; 2]) {
         let hash = xxh3_128_with_seed(key, self.seed);
-        // Of the upper half, scaled to the table's length.
+        // Scale the upper half to the table size.
         let start = (((hash >> 64) * self.slots.len() as u128) >> 64) as usize;
         (start, [(hash >> 32) as u32, hash as u32])
     }
@@ -136,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_newest_offset_of_each_key_is_known_until_the_memory_is_used_up() {
+    fn tracks_latest_offsets_until_full() {
         let mut keys = KeyOffsets::new(1_000 * SLOT_BYTES);
         for round in 0..2 {
             keys.begin(100 * round, u64::MAX);
@@ -160,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_small_part_takes_little_memory() {
+    fn small_range_uses_little_memory() {
         let mut keys = KeyOffsets::new(128 << 20);
         keys.begin(0, 1_000);
         assert!(keys.slots.len() < 1_200);

@@ -1,18 +1,19 @@
-//! Compaction: of the records of a key only the newest stays (`cleanup.policy=compact`).
+//! Log compaction, which keeps only the latest record per key (`cleanup.policy=compact`).
 //!
-//! A run is planned under the log's lock ([`Log::plan_compaction`]) and works without it, on closed segments that are committed and
-//! durable. Each rewritten group of segments takes its place under the lock again ([`Log::take_compacted`]).
+//! A run is planned under the log's lock ([`Log::plan_compaction`]) and works without it, on closed
+//! segments that are committed and durable. Each rewritten group of segments takes its place under
+//! the lock again ([`Log::take_compacted`]).
 //!
-//! Of transactions that were aborted no record stays. A marker stays as long as any batch of its transaction, and then for
-//! `delete.retention.ms`, so that a reader who is under way finds it.
+//! Aborted records are removed. A marker is kept while any batch of its transaction remains, and
+//! then for `delete.retention.ms`, so that active readers still see it.
 //!
-//! What stays as it was: offsets, the order of records, the last sequence number of each producer, and that a segment ends where the
-//! next one begins; a batch without records may say the last two. A crash at any point leaves the old segments or the new one
-//! ([`swap`]).
+//! Compaction preserves offsets, record order, each producer's last sequence number and segment
+//! contiguity, the last two with empty batches if needed. A crash leaves either the old segments or
+//! the new one ([`swap`]).
 //!
 //! Source: Kafka's `Cleaner`; KIP-534 (tombstones), KIP-354 (`max.compaction.lag.ms`).
 //!
-//! The moment at which a rewritten segment becomes the log's, under its lock.
+//! Installs a rewritten segment under the log's lock.
 
 mod batches;
 mod keys;
@@ -42,10 +43,10 @@ use progress::Progress;
 pub use keys::KeyOffsets;
 pub use rewrite::Compacted;
 
-/// When a log is compacted; the names are Kafka's topic configs.
+/// Compaction settings, named after Kafka's topic configs.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct CompactionRules {
-    /// `min.cleanable.dirty.ratio`: of the bytes that can be compacted so many are new.
+    /// `min.cleanable.dirty.ratio`: the minimum dirty fraction of the cleanable bytes.
     pub min_dirty_ratio: f64,
     /// `min.compaction.lag.ms`: younger records stay.
     pub min_lag_ms: i64,
@@ -55,41 +56,43 @@ pub struct CompactionRules {
     pub delete_retention_ms: i64,
 }
 
-/// A run that is worth while. Drop it, or work it off with [`Compaction::index`] and [`Compaction::next_group`].
+/// A planned compaction run. Drop it, or execute it with [`Compaction::index`] and
+/// [`Compaction::next_group`].
 #[derive(Debug)]
 pub struct Compaction {
     disk: Arc<dyn Disk>,
     dir: PathBuf,
     shared: Arc<LogShared>,
     config: LogConfig,
-    /// All that may be rewritten, oldest first.
+    /// The cleanable segments, oldest first.
     segments: Vec<Closed>,
-    /// Records before it were compacted among themselves.
+    /// The first dirty offset.
     dirty_from: i64,
     dirty_ratio: f64,
-    /// The last of each producer: it says how its sequence numbers go on, and which epoch it has.
+    /// Each producer's last batch, which preserves its sequence number and epoch.
     producers: HashMap<i64, LastBatch>,
     aborted: Aborted,
-    /// On the way through the segments that are written anew.
+    /// Transaction state during the rewrite.
     outcomes: Option<Outcomes>,
-    /// Tombstones whose time is up go.
+    /// The time against which tombstones expire.
     now_ms: i64,
-    /// When those may go that are seen for the first time.
+    /// The delete horizon for newly seen tombstones.
     horizon_ms: i64,
-    /// Truncations of the log before the plan.
+    /// The log's truncation count at planning time.
     truncations: u64,
     /// Bytes of batches that were read and written.
     moved: Arc<AtomicU64>,
 }
 
-/// The aborted transactions with batches in the segments. They are looked up before any of these is replaced.
+/// The aborted transactions with batches in the segments. They are looked up before any of these is
+/// replaced.
 #[derive(Debug)]
 struct Aborted {
     search: AbortedSearch,
     found: OnceLock<Vec<AbortedTransaction>>,
 }
 
-/// A segment that gets no more batches, and where it ends: there the next one begins.
+/// A closed segment and its end offset.
 #[derive(Debug, Clone)]
 struct Closed {
     segment: Arc<Segment>,
@@ -97,25 +100,26 @@ struct Closed {
 }
 
 impl Compaction {
-    /// How much of what can be compacted is new: the log with the largest share comes first.
+    /// Returns the dirty ratio. The dirtiest log is compacted first.
     pub fn dirty_ratio(&self) -> f64 {
         self.dirty_ratio
     }
 
-    /// Bytes of batches that this run has read and written, as of when they are looked at: for whoever slows it down.
+    /// Returns a live counter of bytes read and written, for throttling.
     pub fn moved_bytes(&self) -> Arc<AtomicU64> {
         Arc::clone(&self.moved)
     }
 }
 
 impl Log {
-    /// Compaction has dropped records for newer ones, all of which are before this offset. A log that is cut further back has neither.
+    /// Returns an upper bound on the records that have superseded compacted ones. Truncating below
+    /// it can lose both.
     pub fn superseded_by(&self) -> i64 {
         self.shared.compacted().superseded_by
     }
 
-    /// Plans a run, if there is enough to do. `stable`: what lies behind it is not committed, or not decided yet, and stays; so does the
-    /// segment in which it is.
+    /// Plans a run if one is due. The segment containing `stable` and all later ones are excluded,
+    /// as they may be uncommitted or undecided.
     pub fn plan_compaction(
         &self,
         rules: CompactionRules,
@@ -157,12 +161,12 @@ impl Log {
         })
     }
 
-    /// Lets a rewritten segment take the place of the old ones. `false`, and nothing is changed, when some of these are gone meanwhile,
-    /// by retention, or when the log was truncated.
+    /// Replaces the old segments with a rewritten one. Returns `false` without changes if retention
+    /// or truncation intervened.
     ///
     /// # Errors
-    /// When files cannot be written, renamed or removed: no writes are taken any more then, as after [`Log::truncate_to`]. But where only
-    /// room was missing ([`DiskError::is_transient`]) nothing is changed.
+    /// If a file operation fails, the log rejects writes, as after [`Log::truncate_to`]. A
+    /// transient error ([`DiskError::is_transient`]) changes nothing.
     pub fn take_compacted(&mut self, compacted: &Compacted) -> Result<bool, OpenError> {
         let shared = Arc::clone(&self.shared);
         let Some(folder) = self.writable_folder(&shared) else { return Ok(false) };
@@ -172,7 +176,7 @@ impl Log {
         };
         if let Err(error) = self.prepare_for(compacted) {
             let error = self.disk_failed(error);
-            // On a full disk others need the room.
+            // Free the space in case the disk is full.
             swap::drop_work(&*self.disk, &self.dir)?;
             return Err(error.into());
         }
@@ -185,7 +189,7 @@ impl Log {
         match new {
             Ok(new) => {
                 self.segments.splice(range, [Arc::new(new)]);
-                // Records of an aborted transaction would be read as if it had been committed once it is no longer listed.
+                // Cached aborted records would appear committed once their index entry is gone.
                 self.hot.forget_before(compacted.end);
                 Ok(true)
             }
@@ -196,8 +200,8 @@ impl Log {
         }
     }
 
-    /// Where the old segments are, if they all are there, with the one that follows. One that was truncated meanwhile may have got other
-    /// records since, up to the same offset.
+    /// Locates the old segments if they and their successor still exist. A truncated one may have
+    /// been refilled to the same offset.
     fn place_of(&self, compacted: &Compacted) -> Option<Range<usize>> {
         let old = &compacted.old;
         let at = self.segments.iter().position(|of| Arc::ptr_eq(of, &old[0]))?;
@@ -209,7 +213,7 @@ impl Log {
         (is_as_planned && are_there && next.base_offset() == compacted.end).then_some(range)
     }
 
-    /// Writes what must be on the disk before the old segments go, and what a full disk may refuse.
+    /// Performs the writes that must precede the swap or could fail on a full disk.
     fn prepare_for(&mut self, compacted: &Compacted) -> Result<(), DiskError> {
         if !compacted.has_snapshot {
             self.keep_producers(compacted.end)?;
@@ -218,23 +222,24 @@ impl Log {
         Ok(())
     }
 
-    /// Changes the files; gives the new segment.
+    /// Swaps the files and returns the new segment.
     fn put_in_place(&self, compacted: &Compacted) -> Result<Segment, OpenError> {
         let Compacted { old, end, progress: reached, .. } = compacted;
-        // First: after a crash the older records of a key may be gone.
+        // Persist this first, since a key's older records may be gone after a crash.
         let superseding = Progress { to: 0, ..*reached };
         progress::raise(&*self.disk, &self.dir, &self.shared, superseding)?;
         swap::replace(&*self.disk, &self.dir, old, *end)?;
         progress::raise(&*self.disk, &self.dir, &self.shared, *reached)?;
         let (new, _) = Segment::open(&self.disk, &self.dir, old[0].base_offset(), true)?;
-        // Where it has no list there is nothing to list, yet.
+        // Without an index file, the segment has no aborted transactions.
         new.aborted(|list| list.set_state(AbortedState::Known));
         new.load_first_timestamp().map_err(|error| open_error(read_error(&new, 0, error)))?;
         Ok(new)
     }
 }
 
-/// Whether all records of a segment are older than this. One without timestamps is as old as its file.
+/// Whether all records of a segment are older than this. One without timestamps is as old as its
+/// file.
 fn is_older(segment: &Segment, now_ms: i64, age_ms: i64) -> bool {
     let newest = match segment.max_timestamp() {
         0.. => Some(segment.max_timestamp()),

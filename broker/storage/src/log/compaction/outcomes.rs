@@ -1,4 +1,4 @@
-//! How the transactions ended whose batches compaction comes across, and which markers are needed no more.
+//! Tracks transaction outcomes and removable markers during compaction.
 //!
 //! Source: Kafka's `CleanedTransactionMetadata`.
 
@@ -8,28 +8,28 @@ use protocol::records::{Batch, BatchHeader, TransactionMarker};
 
 use crate::log::AbortedTransaction;
 
-/// A marker on the way through the log.
+/// The status of a marker during compaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Marker {
-    /// Batches of its transaction were there. An aborted one stays in the list.
+    /// Its transaction had batches. If aborted, it stays in the index.
     Needed(Option<AbortedTransaction>),
     /// Nothing is left of its transaction.
     Superfluous,
 }
 
-/// What is known of the transactions while the batches are looked at in order.
+/// Transaction state while scanning batches in order.
 #[derive(Debug, Default)]
 pub(super) struct Outcomes {
-    /// The last one begins first.
+    /// Sorted by descending first offset.
     aborted: Vec<AbortedTransaction>,
-    /// By producer; whether a batch of it was there.
+    /// The current aborted transaction per producer, and whether any of its batches was seen.
     aborting: HashMap<i64, (AbortedTransaction, bool)>,
     /// Producers with batches of a transaction that was committed.
     committing: HashSet<i64>,
 }
 
 impl Outcomes {
-    /// `aborted`: all transactions that have ended at or after the first offset that is looked at.
+    /// Creates a tracker. `aborted` must list all aborts at or after the first scanned offset.
     pub(super) fn new(mut aborted: Vec<AbortedTransaction>) -> Self {
         aborted.sort_unstable_by_key(|transaction| std::cmp::Reverse(transaction.first_offset));
         Self { aborted, ..Self::default() }
@@ -41,7 +41,7 @@ impl Outcomes {
         }
     }
 
-    /// Takes a batch of records; returns whether it was aborted.
+    /// Observes a data batch and returns whether it was aborted.
     pub(super) fn is_aborted(&mut self, header: &BatchHeader) -> bool {
         if !header.is_transactional() {
             return false;
@@ -55,7 +55,7 @@ impl Outcomes {
         false
     }
 
-    /// Takes a control batch.
+    /// Observes a control batch.
     pub(super) fn marker(&mut self, batch: &Batch) -> Marker {
         let header = batch.header();
         self.reach(header.last_offset());
@@ -67,7 +67,7 @@ impl Outcomes {
                 let ended = self.aborting.remove(&header.producer_id);
                 ended.filter(|(_, is_seen)| *is_seen).map(|(transaction, _)| Some(transaction))
             }
-            // Emptied before.
+            // Emptied by an earlier run.
             None => None,
         };
         needed.map_or(Marker::Superfluous, Marker::Needed)

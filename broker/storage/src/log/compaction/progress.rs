@@ -1,4 +1,4 @@
-//! Up to where a log is compacted, in a file of its folder. Without it a start takes all records for new.
+//! The per-partition compaction checkpoint. Without it, the whole log is dirty at startup.
 
 use std::path::Path;
 
@@ -7,23 +7,22 @@ use crate::{Disk, DiskError};
 
 const FILE: &str = "compacted-offset";
 
-/// How far compaction has come.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(in crate::log) struct Progress {
-    /// The records before it are compacted among themselves.
+    /// The end of the clean section.
     pub(in crate::log) to: i64,
-    /// Records have gone for newer ones, and all of those are before this offset. Past `to` where a run did not come to its end.
+    /// An upper bound on the records that superseded others. Exceeds `to` after an incomplete run.
     pub(in crate::log) superseded_by: i64,
 }
 
 impl Progress {
-    /// As far as a log goes that ends at `end`.
+    /// Caps the progress at `end`.
     pub(in crate::log) fn up_to(self, end: i64) -> Self {
         Self { to: self.to.min(end), superseded_by: self.superseded_by.min(end) }
     }
 }
 
-/// Two numbers, or one where they are the same.
+/// Reads the file, which has two numbers, or one if they are equal.
 pub(in crate::log) fn read(disk: &dyn Disk, dir: &Path) -> Result<Progress, DiskError> {
     let text = disk.read_file(&dir.join(FILE))?.unwrap_or_default();
     let numbers = std::str::from_utf8(&text).unwrap_or_default().split_whitespace();
@@ -45,8 +44,8 @@ pub(in crate::log) fn write(
     disk.write_file_atomically(&dir.join(FILE), text.as_bytes())
 }
 
-/// Notes that compaction has come further: where the disk is full, in memory only. A start with the older value looks at more records
-/// than it must.
+/// Advances the checkpoint, only in memory if the disk is full. A stale value only causes extra
+/// work.
 pub(super) fn raise(
     disk: &dyn Disk,
     dir: &Path,
@@ -71,7 +70,7 @@ pub(super) fn raise(
     Ok(())
 }
 
-/// The log is about to be cut at `offset`: other records may come there, which nobody has looked at.
+/// Lowers the checkpoint before a truncation to `offset`, since new records there are dirty.
 pub(in crate::log) fn lower(
     disk: &dyn Disk,
     dir: &Path,

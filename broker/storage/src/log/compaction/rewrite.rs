@@ -1,4 +1,4 @@
-//! The work of a run: which record of a key is the newest, and segments without the others.
+//! Executes a run: builds the key map and rewrites segments.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -16,22 +16,22 @@ use crate::log::segment::Segment;
 use crate::log::{AbortedTransaction, ReadError};
 use crate::producers::{LastBatch, Producers};
 
-/// Bytes that are written at once.
+/// Write buffer size.
 const WRITE_BYTES: usize = 1024 * 1024;
 
 /// A group of segments and the one that takes their place: see [`crate::Log::take_compacted`].
 #[derive(Debug)]
 pub struct Compacted {
     pub(super) old: Vec<Arc<Segment>>,
-    /// The new one has a list of aborted transactions.
+    /// Whether the new segment has a transaction index.
     pub(super) has_list: bool,
-    /// Where the last of them ends.
+    /// The end offset of the group.
     pub(super) end: i64,
-    /// A snapshot of the producers at that offset is on the disk.
+    /// Whether a producer snapshot at `end` is on disk.
     pub(super) has_snapshot: bool,
-    /// How far the log is compacted with it.
+    /// The compaction progress including this group.
     pub(super) progress: Progress,
-    /// Truncations of the log before the run was planned.
+    /// The log's truncation count at planning time.
     pub(super) truncations: u64,
     bytes: (u64, u64),
 }
@@ -44,8 +44,8 @@ impl Compacted {
 }
 
 impl Compaction {
-    /// Notes the newest offset of each key among the new records, as far as the table has room: the others are left to the next run.
-    /// The first step of a run; it ends early when `is_stopped`.
+    /// Builds the key map from dirty records until it is full, leaving the rest to the next run.
+    /// This is the first step of a run, and ends early if `is_stopped`.
     ///
     /// # Errors
     /// When a segment cannot be read.
@@ -57,7 +57,7 @@ impl Compaction {
         let dirty = || self.segments.iter().filter(|of| of.end > self.dirty_from);
         let first = dirty().next().map_or(0, |first| first.segment.base_offset());
         let end = dirty().next_back().map_or(first, |last| last.end);
-        // A table that had no room for all of a segment's keys goes on where it stopped.
+        // Resume mid-segment if the previous run's table filled up there.
         let new_from = first.max(self.dirty_from);
         keys.begin(new_from, end.abs_diff(new_from));
         let aborted = self.aborted()?.iter().filter(|ended| ended.last_offset >= first);
@@ -88,8 +88,8 @@ impl Compaction {
         Ok(())
     }
 
-    /// Writes the next group of segments anew, in a folder of its own; `None` when all are done, or when `is_stopped`. Hand it over
-    /// ([`crate::Log::take_compacted`]) before the next call.
+    /// Rewrites the next group in a work directory. Returns `None` when done or stopped. Pass the
+    /// result to [`crate::Log::take_compacted`] before the next call.
     ///
     /// # Errors
     /// When a segment cannot be read, or the new one cannot be written.
@@ -99,7 +99,7 @@ impl Compaction {
         is_stopped: &dyn Fn() -> bool,
     ) -> Result<Option<Compacted>, ReadError> {
         let group = self.take_group(keys.end());
-        // Where not even the first new batch had room in the table, there is nothing to do.
+        // Nothing to do if not even the first dirty batch fit in the table.
         if group.is_empty() || keys.end() <= self.dirty_from {
             return Ok(None);
         }
@@ -113,13 +113,12 @@ impl Compaction {
         let written = self.write_group(group, keys, &mut outcomes, &is_stopped);
         self.outcomes = Some(outcomes);
         if !matches!(written, Ok(Some(_))) {
-            // On a full disk others need the room.
+            // Free the space in case the disk is full.
             swap::drop_work(&*self.disk, &self.dir)?;
         }
         written
     }
 
-    /// The aborted transactions with batches in the segments.
     fn aborted(&self) -> Result<&[AbortedTransaction], ReadError> {
         if let Some(found) = self.aborted.found.get() {
             return Ok(found);
@@ -174,7 +173,7 @@ impl Compaction {
             new.sync()?;
         }
         new.seal()?;
-        // Here rather than under the log's lock. The next step syncs its name.
+        // Sync here to avoid holding the log's lock. The next step syncs the directory entry.
         let has_snapshot = Producers::sync_snapshot(&*self.disk, &self.dir, range.end)?;
         swap::announce(&*self.disk, &self.dir, &range)?;
         let before = group.iter().map(|old| old.segment.len()).sum();
@@ -192,7 +191,7 @@ impl Compaction {
         }))
     }
 
-    /// The segments that become one: together they are no longer than one may be.
+    /// Takes the next segments whose total size fits in one.
     fn take_group(&mut self, end: i64) -> Vec<Closed> {
         let (mut bytes, mut count) = (0, 0);
         let first = self.segments.first().map_or(0, |first| first.segment.base_offset());
@@ -208,7 +207,7 @@ impl Compaction {
         self.segments.drain(..count).collect()
     }
 
-    /// What stays of a batch, if anything.
+    /// Returns the retained part of a batch, if any.
     fn left_of(&self, batch: &Batch, keys: &KeyOffsets) -> Result<Option<Bytes>, RecordsError> {
         let header = batch.header();
         if header.base_offset >= keys.end() {
@@ -232,7 +231,7 @@ impl Compaction {
         })
     }
 
-    /// What stays of a batch without records: its header, when it is the last that its producer has written.
+    /// Retains an emptied batch's header if it is its producer's last.
     fn left_of_nothing(&self, batch: &Batch) -> Option<Bytes> {
         let header = batch.header();
         let last = self.producers.get(&header.producer_id).filter(|_| header.has_producer());
@@ -243,7 +242,7 @@ impl Compaction {
         is_last.then(|| batch.emptied())
     }
 
-    /// A marker that is needed no more goes after as long a time as a tombstone.
+    /// Retains an obsolete marker for as long as a tombstone.
     fn left_of_marker(&self, batch: &Batch, marker: Marker) -> Result<Option<Bytes>, RecordsError> {
         let header = batch.header();
         Ok(match (marker, header.delete_horizon()) {
@@ -257,13 +256,12 @@ impl Compaction {
     }
 }
 
-/// A new segment while it is written.
 struct Output<'a> {
     segment: &'a Segment,
     index_interval_bytes: u32,
     waiting: Vec<u8>,
     headers: Vec<BatchHeader>,
-    /// The newest batch, if nothing is left of it.
+    /// The latest batch, if it was dropped entirely.
     dropped: Option<Batch>,
     /// The leader epoch of the batch before.
     epoch: Option<i32>,
@@ -290,7 +288,7 @@ impl<'a> Output<'a> {
     }
 
     fn push(&mut self, batch: &Bytes) -> Result<(), DiskError> {
-        // It was parsed or put together just now.
+        // Cannot fail, since the batch was just parsed or built.
         self.headers.extend(BatchHeader::parse(batch));
         self.waiting.extend_from_slice(batch);
         if self.waiting.len() >= WRITE_BYTES { self.write() } else { Ok(()) }

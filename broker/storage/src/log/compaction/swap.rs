@@ -1,12 +1,13 @@
-//! How a rewritten segment takes the place of others, so that a crash at any point leaves the old ones or the new one.
+//! Crash-safe segment replacement, which leaves either the old segments or the new one.
 //!
-//! 1. The new segment is made durable in a folder of its own, [`WORK`], beside a note of the offsets that it covers.
-//! 2. Its log file is renamed to that of the first old segment. That is the moment when it counts.
-//! 3. The other old segments go, then the snapshots of producers before the new one's end, and the folder.
+//! 1. The new segment and a file with its offset range are synced in the [`WORK`] directory.
+//! 2. Its log file is renamed over the first old segment. This is the commit point.
+//! 3. The other old segments, producer snapshots before the new end, and the directory are deleted.
 //!
-//! An old snapshot may know a transaction as running whose marker is compacted away: with it a start would take it for running for ever.
+//! An old snapshot may list a transaction whose marker was compacted away, which would stay open
+//! indefinitely after a restart.
 //!
-//! A start that finds the folder ([`finish`]) can tell by the log file in it which of them was reached.
+//! At startup, [`finish`] checks the work directory for the log file to see which step was reached.
 
 use std::io::IoSlice;
 use std::ops::Range;
@@ -17,12 +18,12 @@ use crate::log::segment::{INDEX_SUFFIXES, LOG_SUFFIX, Segment, file_name};
 use crate::producers::Producers;
 use crate::{Disk, DiskError, OpenMode};
 
-/// The folder of a run, in that of the log.
+/// The work directory inside the log's directory.
 const WORK: &str = "compacting";
-/// The note of the offsets: first and end.
+/// The file with the first and end offsets.
 const RANGE: &str = "range";
 
-/// An empty folder for a new segment.
+/// Creates an empty work directory.
 pub(super) fn begin(disk: &dyn Disk, dir: &Path) -> Result<PathBuf, DiskError> {
     drop_work(disk, dir)?;
     let work = dir.join(WORK);
@@ -30,21 +31,20 @@ pub(super) fn begin(disk: &dyn Disk, dir: &Path) -> Result<PathBuf, DiskError> {
     Ok(work)
 }
 
-/// Removes the folder of a run.
 pub(super) fn drop_work(disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
     let work = dir.join(WORK);
     if disk.exists(&work.join(RANGE))? {
-        // First, and for good: without the log file beside it it would say that the new segment counts.
+        // Durably remove this first. Without the log file, it would indicate a committed swap.
         disk.remove(&work.join(RANGE))?;
         disk.sync_dir(&work)?;
     }
     disk.remove_dir(&work)
 }
 
-/// The new segment is durable: notes what it covers.
+/// Writes the range file once the new segment is durable.
 pub(super) fn announce(disk: &dyn Disk, dir: &Path, range: &Range<i64>) -> Result<(), DiskError> {
     let work = dir.join(WORK);
-    // The names of the segment's files come first, for the same reason.
+    // Sync the segment's entries first, so the range file never exists without them.
     disk.sync_dir(&work)?;
     let file = disk.open(&work.join(RANGE), OpenMode::Create)?;
     let text = format!("{} {}\n", range.start, range.end);
@@ -54,8 +54,8 @@ pub(super) fn announce(disk: &dyn Disk, dir: &Path, range: &Range<i64>) -> Resul
     disk.sync_dir(dir)
 }
 
-/// Ends or drops what an interrupted run has left in a log's folder, whose files have these names. Returns whether there was
-/// anything.
+/// Completes or discards an interrupted swap, given the log's file names. Returns whether there was
+/// one.
 pub(in crate::log) fn finish(
     disk: &dyn Disk,
     dir: &Path,
@@ -76,7 +76,7 @@ pub(in crate::log) fn finish(
             }
         }
         Producers::remove_snapshots(disk, dir, covered.end)?;
-        // Some may have been renamed and others not: all are built anew.
+        // Only some indexes may have been renamed, so rebuild them all.
         for suffix in INDEX_SUFFIXES {
             disk.remove(&dir.join(file_name(covered.start, suffix)))?;
         }
@@ -87,12 +87,12 @@ pub(in crate::log) fn finish(
 }
 
 fn range(text: &[u8]) -> Option<Range<i64>> {
-    // A crash before it was durable may have left a part.
+    // A crash may have left a partial file.
     let (start, end) = std::str::from_utf8(text).ok()?.strip_suffix('\n')?.split_once(' ')?;
     Some(start.parse().ok()?..end.parse().ok()?)
 }
 
-/// Lets the new segment take the place of the old ones, which end at `end`.
+/// Replaces the old segments up to `end` with the new one.
 pub(super) fn replace(
     disk: &dyn Disk,
     dir: &Path,
@@ -107,12 +107,12 @@ pub(super) fn replace(
     disk.rename(&work.join(&log), &dir.join(&log))?;
     for suffix in INDEX_SUFFIXES {
         let name = file_name(base_offset, suffix);
-        // A list of aborted transactions there is only where there are transactions.
+        // The transaction index is optional.
         if disk.exists(&work.join(&name))? {
             disk.rename(&work.join(&name), &dir.join(&name))?;
         }
     }
-    // The new names are durable before the old ones go.
+    // Sync the new entries before removing the old ones.
     disk.sync_dir(dir)?;
     for old in &old[1..] {
         disk.remove(old.path())?;

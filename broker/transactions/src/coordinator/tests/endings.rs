@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn the_next_transaction_waits_until_all_partitions_know_the_end_of_this_one() {
+fn next_transaction_waits_for_all_markers() {
     for version in [V0, V2] {
         let mut partition = Partition::new(V2);
         let producer = partition.open();
@@ -17,7 +17,7 @@ fn the_next_transaction_waits_until_all_partitions_know_the_end_of_this_one() {
         let (2, Answer::Ended(Ok(next))) = partition.answer() else { panic!("not ended") };
         let next = next.unwrap_or(producer);
         let markers = partition.markers.pop().unwrap();
-        // By version 2 partitions refuse a marker whose epoch is not above that of the records.
+        // In version 2, partitions reject a marker unless its epoch exceeds that of the records.
         assert_eq!(markers.producer.epoch > producer.epoch, version == V2);
         assert_eq!(
             (markers.commit, markers.coordinator_epoch, markers.version),
@@ -56,7 +56,7 @@ fn the_next_transaction_waits_until_all_partitions_know_the_end_of_this_one() {
 
 /// Kafka forgets such a write and may abort what it has committed.
 #[test]
-fn a_commit_that_is_replicated_late_is_still_the_end() {
+fn late_replicated_commit_still_takes_effect() {
     let mut partition = Partition::new(V2);
     let producer = partition.open();
     partition.end(1, producer, true, V2);
@@ -76,7 +76,7 @@ fn a_commit_that_is_replicated_late_is_still_the_end() {
 }
 
 #[test]
-fn an_end_that_the_partition_refuses_has_not_happened() {
+fn rejected_append_leaves_transaction_open() {
     let mut partition = Partition::new(V2);
     let producer = partition.open();
     for (refusal, want) in [
@@ -94,7 +94,7 @@ fn an_end_that_the_partition_refuses_has_not_happened() {
 }
 
 #[test]
-fn markers_are_sent_again_to_those_that_have_not_taken_them() {
+fn retries_markers_for_failed_partitions() {
     let mut partition = Partition::new(V2);
     let producer = partition.open();
     partition.add(1, producer, 1);
@@ -113,7 +113,7 @@ fn markers_are_sent_again_to_those_that_have_not_taken_them() {
     partition.pass(1);
     let second = partition.markers.pop().unwrap();
     assert_eq!((&second.partitions[..], second.number), (&first.partitions[..1], first.number));
-    // The answers to both come, late and twice.
+    // Responses to both attempts arrive late and duplicated.
     for markers in [&first, &second, &first] {
         partition.mark(markers, ErrorCode::NONE);
     }
@@ -122,7 +122,7 @@ fn markers_are_sent_again_to_those_that_have_not_taken_them() {
 }
 
 #[test]
-fn an_answer_to_the_markers_of_the_last_transaction_does_not_count_for_this_one() {
+fn ignores_marker_response_from_previous_transaction() {
     let mut partition = Partition::new(V1);
     let producer = partition.open();
     partition.end(1, producer, true, V0);
@@ -142,7 +142,7 @@ fn an_answer_to_the_markers_of_the_last_transaction_does_not_count_for_this_one(
 }
 
 #[test]
-fn no_answer_to_a_marker_blocks_the_id_for_ever() {
+fn marker_errors_never_block_id_permanently() {
     for error in ErrorCode::ALL {
         let mut partition = Partition::new(V2);
         let producer = partition.open();
@@ -161,7 +161,7 @@ fn no_answer_to_a_marker_blocks_the_id_for_ever() {
 }
 
 #[test]
-fn the_record_that_a_transaction_is_complete_is_written_again() {
+fn retries_completion_record() {
     let mut partition = Partition::new(V2);
     let producer = partition.open();
     partition.end(1, producer, true, V2);
@@ -176,9 +176,9 @@ fn the_record_that_a_transaction_is_complete_is_written_again() {
     assert_eq!((partition.state(), partition.markers.len()), (Some(State::CompleteCommit), 0));
 }
 
-/// A client asks again in the version that it has begun with. So it does when it learns of another level.
+/// A client retries with its original version, even after it learns of a new level.
 #[test]
-fn an_open_transaction_ends_by_each_version_whatever_is_finalized() {
+fn any_client_version_ends_transaction_at_any_finalized_level() {
     for cluster in [V0, V1, V2] {
         for version in [V0, V2] {
             for commit in [true, false] {
@@ -203,7 +203,7 @@ fn an_open_transaction_ends_by_each_version_whatever_is_finalized() {
 }
 
 #[test]
-fn by_version_2_a_producer_may_abort_what_has_not_begun() {
+fn v2_allows_abort_without_open_transaction() {
     let mut partition = Partition::new(V2);
     let producer = partition.producer();
     partition.end(1, producer, false, V2);

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn a_new_leader_goes_on_with_what_ends() {
+fn new_leader_resumes_prepared_transaction() {
     for commit in [true, false] {
         let mut partition = Partition::new(V2);
         let producer = partition.open();
@@ -27,7 +27,7 @@ fn a_new_leader_goes_on_with_what_ends() {
 }
 
 #[test]
-fn a_new_leader_completes_what_all_partitions_know() {
+fn new_leader_completes_fully_marked_transaction() {
     let mut partition = Partition::new(V2);
     let producer = partition.producer();
     partition.end(1, producer, false, V2);
@@ -38,7 +38,7 @@ fn a_new_leader_completes_what_all_partitions_know() {
 }
 
 #[test]
-fn whoever_waits_is_sent_to_the_new_leader() {
+fn redirects_pending_requests_to_new_leader() {
     let mut partition = Partition::new(V2);
     let producer = partition.open();
     partition.end(1, producer, true, V2);
@@ -56,7 +56,7 @@ fn whoever_waits_is_sent_to_the_new_leader() {
 }
 
 #[test]
-fn batches_are_read_back() {
+fn replays_batches() {
     use protocol::records::{Batch, BatchBuilder, Compression};
     let mut partition = Partition::new(V2);
     partition.open();

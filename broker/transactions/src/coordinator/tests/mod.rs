@@ -1,4 +1,4 @@
-//! A coordinator with its partition; a test says when records are committed and what partitions answer to markers.
+//! A coordinator fixture in which tests control commits and marker responses.
 
 mod endings;
 mod loading;
@@ -25,18 +25,18 @@ const SETTINGS: Settings = Settings {
     expiration_interval_ms: 10_000,
 };
 
-/// Requests are numbers.
+/// A coordinator and its log. Requests are identified by number.
 struct Partition {
     coordinator: Coordinator<u32>,
     epoch: i32,
     log: Vec<KeyValue>,
-    /// What the next append is refused with.
+    /// Error to return from the next append.
     refusal: Option<ErrorCode>,
     answers: Vec<(u32, Answer)>,
     markers: Vec<Markers>,
     writes: VecDeque<WriteId>,
     asked: Vec<u64>,
-    /// Whether producer ids wait for the test.
+    /// Whether the test completes producer id allocations manually.
     keeps_asked: bool,
     next_producer_id: i64,
     now: Now,
@@ -47,7 +47,7 @@ impl Partition {
         Self::load(Vec::new(), 1, cluster, Now { monotonic_ms: 0, wall_ms: 5_000 })
     }
 
-    /// What the next leader of the partition knows.
+    /// Loads the log as a new leader would.
     fn load(log: Vec<KeyValue>, epoch: i32, cluster: TransactionVersion, now: Now) -> Self {
         let mut replay = Replay::default();
         for (key, value) in &log {
@@ -71,7 +71,7 @@ impl Partition {
         new
     }
 
-    /// Another broker leads the partition from now on.
+    /// Moves leadership to another broker.
     fn move_away(self) -> Self {
         Self::load(self.log, self.epoch + 1, self.coordinator.cluster, self.now)
     }
@@ -100,7 +100,7 @@ impl Partition {
                     let id = Ok(self.next_producer_id);
                     out.extend(self.coordinator.producer_id(number, id, self.now));
                 }
-                // Tests wake it all the time.
+                // Tests call `wake` unconditionally.
                 Output::WakeAt(_) => {}
             }
         }
@@ -125,21 +125,20 @@ impl Partition {
         self.carry_out(out);
     }
 
-    /// The replicas have everything.
     fn commit(&mut self) {
         self.writes.clear();
         let out = self.coordinator.committed(self.log.len() as i64, self.now);
         self.carry_out(out);
     }
 
-    /// What waits for the oldest write waits no longer.
+    /// Times out the oldest write.
     fn time_out(&mut self) {
         let write = self.writes.pop_front().unwrap();
         let out = self.coordinator.timed_out(write, ErrorCode::REQUEST_TIMED_OUT);
         self.carry_out(out);
     }
 
-    /// All partitions of these markers answer so.
+    /// Responds with `error` for all partitions of `markers`.
     fn mark(&mut self, markers: &Markers, error: ErrorCode) {
         let answers: Vec<(TopicPartition, ErrorCode)> =
             markers.partitions.iter().map(|partition| (partition.clone(), error)).collect();
@@ -147,7 +146,7 @@ impl Partition {
         self.carry_out(out);
     }
 
-    /// Everything goes well until there is nothing to do.
+    /// Completes all pending work successfully.
     fn settle(&mut self) {
         self.commit();
         while let Some(markers) = self.markers.pop() {
@@ -164,14 +163,13 @@ impl Partition {
         self.carry_out(out);
     }
 
-    /// The only answer since the last call.
+    /// Returns the single response since the last call.
     fn answer(&mut self) -> (u32, Answer) {
         let answer = self.answers.pop().expect("no answer");
         assert!(self.answers.is_empty(), "{:?}", self.answers);
         answer
     }
 
-    /// A producer that has the transactional id.
     fn producer(&mut self) -> Producer {
         self.init(0, None);
         self.settle();
@@ -181,7 +179,7 @@ impl Partition {
         }
     }
 
-    /// A producer whose transaction is open in partition 0.
+    /// Returns a producer with an open transaction on partition 0.
     fn open(&mut self) -> Producer {
         let producer = self.producer();
         self.add(0, producer, 0);

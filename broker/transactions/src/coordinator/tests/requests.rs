@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn nobody_is_answered_before_the_record_is_committed() {
+fn responds_only_after_record_is_committed() {
     let mut partition = Partition::new(V2);
     partition.init(1, None);
     assert_eq!(partition.answers, []);
@@ -45,7 +45,7 @@ fn an_open_transaction_is_aborted_before_another_producer_gets_the_id() {
 }
 
 #[test]
-fn a_fenced_producer_that_goes_on_after_an_error_does_not_abort_the_next_ones_transaction() {
+fn fenced_producer_recovery_does_not_abort_successors_transaction() {
     let mut partition = Partition::new(V2);
     let old = partition.producer();
     partition.open();
@@ -56,7 +56,7 @@ fn a_fenced_producer_that_goes_on_after_an_error_does_not_abort_the_next_ones_tr
 }
 
 #[test]
-fn what_cannot_be_asked_for_is_refused_at_once() {
+fn rejects_invalid_requests_immediately() {
     let mut partition = Partition::new(V2);
     for timeout_ms in [-1, 0, SETTINGS.max_timeout_ms + 1] {
         let ask = Initialize { timeout_ms: Some(timeout_ms), expected: None };
@@ -82,7 +82,7 @@ fn what_cannot_be_asked_for_is_refused_at_once() {
 }
 
 #[test]
-fn without_transactions_none_begins_or_grows() {
+fn rejects_add_partitions_when_transactions_are_disabled() {
     let refused = Answer::Added(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
     let mut partition = Partition::new(V2);
     let producer = partition.producer();
@@ -121,7 +121,7 @@ fn two_producers_of_a_new_id_do_not_get_the_same_epoch() {
 }
 
 #[test]
-fn without_a_producer_id_the_client_learns_why() {
+fn reports_producer_id_allocation_failure() {
     let mut partition = Partition::new(V2);
     partition.keeps_asked = true;
     partition.init(1, None);
@@ -133,7 +133,7 @@ fn without_a_producer_id_the_client_learns_why() {
 }
 
 #[test]
-fn invented_ids_do_not_fill_the_memory() {
+fn limits_number_of_transactional_ids() {
     let mut partition = Partition::new(V2);
     let ids = (0..MAX_IDS).map(|id| (id.to_string().into(), Held::new(None)));
     partition.coordinator.ids.extend(ids);

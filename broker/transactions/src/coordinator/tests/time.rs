@@ -3,7 +3,7 @@ use super::*;
 use crate::transaction::Transaction;
 
 #[test]
-fn a_transaction_that_is_open_for_too_long_is_aborted_and_its_producer_fenced() {
+fn timeout_aborts_transaction_and_fences_producer() {
     for cluster in [V1, V2] {
         let mut partition = Partition::new(cluster);
         let producer = partition.open();
@@ -22,9 +22,9 @@ fn a_transaction_that_is_open_for_too_long_is_aborted_and_its_producer_fenced() 
     }
 }
 
-/// Who began it may not have known yet that they are off.
+/// The transaction may have started before the change propagated.
 #[test]
-fn what_is_open_when_transactions_are_off_is_aborted() {
+fn aborts_open_transactions_when_disabled() {
     for moves in [false, true] {
         let mut partition = Partition::new(V2);
         let producer = partition.open();
@@ -53,14 +53,14 @@ fn the_timeout_counts_from_the_first_partition() {
 }
 
 #[test]
-fn a_clock_that_jumps_aborts_nothing() {
+fn clock_jump_does_not_abort_transactions() {
     let mut partition = Partition::new(V2);
     partition.open();
     partition.now.wall_ms += 3_600_000;
     partition.pass(SETTINGS.abort_interval_ms);
     partition.settle();
     assert_eq!(partition.state(), Some(State::Ongoing));
-    // It was begun in the future.
+    // The start time is now in the future.
     partition.now.wall_ms -= 10 * 3_600_000;
     let mut partition = partition.move_away();
     partition.pass(TIMEOUT_MS as u64 + SETTINGS.abort_interval_ms);
@@ -69,7 +69,7 @@ fn a_clock_that_jumps_aborts_nothing() {
 }
 
 #[test]
-fn a_new_leader_counts_the_time_before_it() {
+fn timeout_includes_time_under_previous_leader() {
     let mut partition = Partition::new(V2);
     partition.open();
     partition.pass(TIMEOUT_MS as u64 - 10);
@@ -79,9 +79,9 @@ fn a_new_leader_counts_the_time_before_it() {
     assert_eq!(partition.state(), Some(State::CompleteAbort));
 }
 
-/// The last epoch is in use, so the abort needs a producer id, which comes late.
+/// The epoch is exhausted, so the abort needs a new producer id, which arrives late.
 #[test]
-fn a_producer_id_that_comes_after_the_end_aborts_nothing() {
+fn late_producer_id_does_not_abort_after_transaction_ends() {
     let producer = Producer { id: 1, epoch: i16::MAX - 1 };
     let last = Transaction { producer, ..Transaction::new(1, TIMEOUT_MS, 0) };
     let log = vec![record::encode(&"a".into(), Some(&last)).unwrap()];
@@ -106,7 +106,7 @@ fn a_producer_id_that_comes_after_the_end_aborts_nothing() {
 }
 
 #[test]
-fn silent_ids_are_forgotten_and_open_ones_are_not() {
+fn idle_ids_expire_unless_transaction_is_open() {
     let mut partition = Partition::new(V2);
     let old = partition.producer();
     partition.pass(SETTINGS.id_expiration_ms as u64 - 1);
@@ -121,7 +121,7 @@ fn silent_ids_are_forgotten_and_open_ones_are_not() {
     partition.commit();
     assert_eq!(partition.state(), None);
     assert_ne!(partition.open().id, old.id);
-    // It cannot be aborted, for the partition refuses everything.
+    // The abort fails because the partition rejects all appends.
     for _ in 0..3 {
         partition.refusal = Some(ErrorCode::NOT_ENOUGH_REPLICAS);
         partition.pass(SETTINGS.id_expiration_ms as u64);
@@ -131,7 +131,7 @@ fn silent_ids_are_forgotten_and_open_ones_are_not() {
 
 /// Some programs take a new id for each transaction, as Flink's sinks do for each checkpoint.
 #[test]
-fn the_longest_silent_ids_make_room_for_new_ones() {
+fn evicts_least_recently_used_ids() {
     let mut partition = Partition::new(V2);
     partition.coordinator.settings.id_expiration_ms = 10 * SHORTEST_SILENCE_MS;
     partition.pass(2 * SHORTEST_SILENCE_MS as u64);
@@ -156,9 +156,9 @@ fn the_longest_silent_ids_make_room_for_new_ones() {
     partition.open();
 }
 
-/// The partition takes batches of `max.message.bytes`.
+/// Batches are limited to `max.message.bytes`.
 #[test]
-fn long_ids_are_forgotten_in_several_batches() {
+fn splits_tombstones_of_long_ids_into_batches() {
     let silent = Transaction::new(1, TIMEOUT_MS, 0);
     let name = |number: usize| Str::from(format!("{number:030000}"));
     let record = |number| record::encode(&name(number), Some(&silent)).unwrap();
@@ -170,7 +170,7 @@ fn long_ids_are_forgotten_in_several_batches() {
 }
 
 #[test]
-fn it_is_woken_in_time_and_announces_each_time_once() {
+fn schedules_each_wakeup_once_and_on_time() {
     let (mut coordinator, out) = Coordinator::<()>::new(
         Replay::default(),
         1,

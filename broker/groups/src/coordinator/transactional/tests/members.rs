@@ -31,14 +31,14 @@ fn check(world: &mut World, table: &[(Said, ErrorCode)]) {
 }
 
 #[test]
-fn of_a_group_that_does_not_exist() {
+fn validates_commit_to_unknown_group() {
     let table =
         [(("m", None, 1), ErrorCode::ILLEGAL_GENERATION), (("", None, -1), ErrorCode::NONE)];
     check(&mut World::new(), &table);
 }
 
 #[test]
-fn of_a_classic_group() {
+fn validates_commit_to_classic_group() {
     let mut world = World::new();
     let join = Join {
         request: 0,
@@ -57,7 +57,7 @@ fn of_a_classic_group() {
     world.ask(|of, who| of.join(&"g".into(), join, who, NOW));
     assert!(matches!(world.members_answers[..], [Answer::Joined(_)]));
     let table = [
-        // The rebalance is not over, which is no matter here.
+        // Allowed during a rebalance.
         (("m", Some("i"), 1), ErrorCode::NONE),
         (("m", None, 1), ErrorCode::NONE),
         (("m", None, 0), ErrorCode::ILLEGAL_GENERATION),
@@ -65,14 +65,14 @@ fn of_a_classic_group() {
         (("n", None, 1), ErrorCode::UNKNOWN_MEMBER_ID),
         (("n", Some("i"), 1), ErrorCode::FENCED_INSTANCE_ID),
         (("", None, 1), ErrorCode::UNKNOWN_MEMBER_ID),
-        // Requests up to version 2 do not say who has consumed.
+        // Versions up to 2 carry no member metadata.
         (("", None, -1), ErrorCode::NONE),
     ];
     check(&mut world, &table);
 }
 
 #[test]
-fn of_a_group_of_the_new_protocol() {
+fn validates_commit_to_consumer_group() {
     let mut world = World::new();
     let beat = ConsumerHeartbeat {
         request: ConsumerGroupHeartbeatRequest {
@@ -105,7 +105,7 @@ fn of_a_group_of_the_new_protocol() {
 
 /// A producer may leave offsets behind until its transaction times out.
 #[test]
-fn what_transactions_hold_is_limited() {
+fn limits_pending_offset_memory() {
     let mut world = World::new();
     let metadata = Str::from("x".repeat(32 * 1024 - 160));
     let commit = |world: &mut World, first: i32| {

@@ -1,16 +1,16 @@
-//! What must be true of offsets, said with nothing but the log.
+//! A reference model of committed offsets, derived only from the log.
 
 use std::collections::BTreeMap;
 
 use crate::EndedTransaction;
 
-/// What one batch says may be at several places behind each other.
+/// One batch may occupy several consecutive positions.
 const PLACES_PER_RECORD: i64 = 10;
 
-/// What was written for a partition of a group.
+/// A write for one group and partition.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Written {
-    /// Within the transaction of a producer, if it has one.
+    /// An offset, with the producer id if transactional.
     Offset(i64, Option<i64>),
     Tombstone,
 }
@@ -20,13 +20,13 @@ pub(super) type Key = (usize, i32);
 
 #[derive(Default)]
 pub(super) struct Model {
-    /// By place in the log.
+    /// Writes by log position.
     written: BTreeMap<i64, (Key, Written)>,
     markers: BTreeMap<i64, EndedTransaction>,
 }
 
 impl Model {
-    /// Takes what is written at an offset of the log, the `nth` there.
+    /// Records the `nth` write at log offset `at`.
     pub(super) fn write(&mut self, at: i64, nth: i64, key: Key, written: Written) {
         self.written.insert(at * PLACES_PER_RECORD + nth, (key, written));
     }
@@ -35,13 +35,12 @@ impl Model {
         self.markers.insert(ended.marker_offset * PLACES_PER_RECORD, ended);
     }
 
-    /// The log ends here now.
     pub(super) fn truncate(&mut self, end: i64) {
         self.written.split_off(&(end * PLACES_PER_RECORD));
         self.markers.split_off(&(end * PLACES_PER_RECORD));
     }
 
-    /// The newest offset that counts.
+    /// Returns the latest effective offset.
     pub(super) fn offset(&self, key: Key) -> Option<i64> {
         let mut living = self.living(key);
         living.retain(|(place, _, producer)| {
@@ -50,7 +49,7 @@ impl Model {
         living.last().map(|(_, offset, _)| *offset)
     }
 
-    /// Whether a transaction that runs has written an offset.
+    /// Returns whether an open transaction has a pending offset.
     pub(super) fn is_unstable(&self, key: Key) -> bool {
         let runs = |(place, _, producer): (i64, i64, Option<i64>)| {
             producer.is_some_and(|id| self.end_of(id, place).is_none())
@@ -58,7 +57,7 @@ impl Model {
         self.living(key).into_iter().any(runs)
     }
 
-    /// Whether this offset may be shown when so much of the log is committed.
+    /// Returns whether `offset` may be visible at high watermark `committed`.
     pub(super) fn may_show(&self, offset: i64, committed: i64) -> bool {
         let is_it = |written: &Written| matches!(written, Written::Offset(of, _) if *of == offset);
         let found = self.written.iter().find(|(_, (_, written))| is_it(written));
@@ -68,12 +67,12 @@ impl Model {
             && ends.is_none_or(|e| e.is_some_and(|e| e.is_commit && e.marker_offset < committed))
     }
 
-    /// The marker that ends what a producer has written at this place.
+    /// Returns the marker that ends the producer's transaction at `place`.
     fn end_of(&self, producer: i64, place: i64) -> Option<&EndedTransaction> {
         self.markers.range(place..).map(|(_, e)| e).find(|e| e.producer_id == producer)
     }
 
-    /// What was written since the last tombstone, with place and producer.
+    /// Returns the writes since the last tombstone, with position and producer.
     fn living(&self, key: Key) -> Vec<(i64, i64, Option<i64>)> {
         let mut living = Vec::new();
         for (place, (_, written)) in self.written.iter().filter(|(_, (of, _))| *of == key) {

@@ -16,7 +16,7 @@ const PARTITIONS: i32 = 2;
 struct Producer {
     id: i64,
     epoch: i16,
-    /// What has been decided, while the partition has not confirmed a marker; with the offset of the first.
+    /// The outcome and the first marker's offset, until a marker is acknowledged.
     ending: Option<(bool, i64)>,
 }
 
@@ -92,7 +92,7 @@ impl Run {
         self.markers.push(ended);
     }
 
-    /// Reports committed markers; the next transaction of a producer begins when one of them was.
+    /// Reports committed markers, which lets their producers start new transactions.
     fn report(&mut self, all: bool) {
         let (committed, rng) = (self.world.committed, &mut self.rng);
         let mut chosen = Vec::new();
@@ -130,7 +130,7 @@ impl Run {
         }
     }
 
-    /// A producer of an older epoch is refused, and so is its marker.
+    /// Checks that writes and markers with a stale producer epoch are rejected.
     fn fenced(&mut self, key: Key) {
         let producer = &self.producers[self.rng.usize(..self.producers.len())];
         if producer.epoch > 0 {
@@ -141,7 +141,7 @@ impl Run {
         }
     }
 
-    /// Another broker leads the partition. Of what was not committed it may miss the end.
+    /// Fails over to a leader that may lack the uncommitted tail.
     fn fail_over(&mut self) {
         let kept = self.rng.i64(self.world.committed..=self.world.end());
         let committed = self.rng.i64(0..=self.world.committed);
@@ -152,7 +152,7 @@ impl Run {
         for (_, first) in self.producers.iter_mut().filter_map(|of| of.ending.as_mut()) {
             *first = end.min(*first);
         }
-        // Before it knows all to be committed it shows what will not change.
+        // Until the whole log is committed, only final offsets are visible.
         let (shown, _) = Coordinator::new(self.world.load(committed), SETTINGS);
         for key in keys() {
             let group = GROUPS[key.0];
@@ -165,7 +165,7 @@ impl Run {
         self.check();
     }
 
-    /// What is shown at any time is committed, and so is its transaction.
+    /// Asserts that visible offsets and their transactions are committed.
     fn check_shown(&self) {
         for key in keys() {
             let shown = self.world.offset(GROUPS[key.0], key.1);
@@ -174,7 +174,7 @@ impl Run {
         }
     }
 
-    /// All is committed and reported.
+    /// Checks the state once everything is committed and reported.
     fn check(&self) {
         for key in keys() {
             let (group, partition) = (GROUPS[key.0], key.1);

@@ -19,7 +19,7 @@ fn running() -> World {
 }
 
 #[test]
-fn offsets_count_when_their_transaction_is_committed() {
+fn offsets_apply_when_transaction_commits() {
     for (is_commit, want) in [(true, 2), (false, 1)] {
         let mut world = running();
         assert_eq!(world.offset("g", 0), Some(1));
@@ -32,7 +32,7 @@ fn offsets_count_when_their_transaction_is_committed() {
 }
 
 #[test]
-fn a_transaction_ends_with_the_marker_of_its_own_producer() {
+fn marker_ends_only_its_producers_transaction() {
     let mut world = running();
     world.commit_within(Q, &anybody("g"), 0, 3);
     world.end_transaction(Q, false);
@@ -41,9 +41,9 @@ fn a_transaction_ends_with_the_marker_of_its_own_producer() {
     assert_eq!(world.offset("g", 0), Some(2));
 }
 
-/// Of two commits the later one in the log counts, whenever its transaction ends.
+/// Log order decides, regardless of when the transaction ends.
 #[test]
-fn a_later_commit_stays_when_an_earlier_one_begins_to_count() {
+fn earlier_transaction_does_not_overwrite_later_commit() {
     let mut world = running();
     world.ask(|of, who| of.commit(&anybody("g"), &[at(0, 3)], who, NOW));
     world.end_transaction(P, true);
@@ -51,7 +51,7 @@ fn a_later_commit_stays_when_an_earlier_one_begins_to_count() {
 }
 
 #[test]
-fn the_next_coordinator_knows_which_transactions_run() {
+fn open_transactions_survive_failover() {
     let mut world = running();
     world.commit_within(Q, &anybody("h"), 0, 3);
     world.mark(Q, true).unwrap();
@@ -64,9 +64,9 @@ fn the_next_coordinator_knows_which_transactions_run() {
     assert_eq!(world.offset("g", 0), Some(2));
 }
 
-/// The coordinator before may have shown the offset already.
+/// The previous coordinator may already have returned the offset.
 #[test]
-fn a_marker_that_is_not_known_to_be_committed_makes_offsets_uncertain() {
+fn uncommitted_marker_makes_offsets_uncertain() {
     for (is_commit, is_uncertain) in [(true, true), (false, false)] {
         let mut world = running();
         let end = world.end();
@@ -82,7 +82,7 @@ fn a_marker_that_is_not_known_to_be_committed_makes_offsets_uncertain() {
 }
 
 #[test]
-fn a_marker_that_is_reported_late_leaves_the_next_transaction_alone() {
+fn late_marker_does_not_end_next_transaction() {
     let mut world = running();
     let first = world.mark(P, true).unwrap();
     world.end_transaction(P, true);
@@ -93,9 +93,9 @@ fn a_marker_that_is_reported_late_leaves_the_next_transaction_alone() {
     assert!(world.is_unstable("g", 0));
 }
 
-/// As in Kafka: who deletes an offset deletes what transactions have committed for the partition until then.
+/// Matches Kafka.
 #[test]
-fn deletions_count_for_running_transactions() {
+fn deletion_removes_pending_offsets() {
     let delete_offset = |world: &mut World| {
         world.ask(|of, who| of.delete_offsets(&"g".into(), &[("t".into(), 0)], who).unwrap().1);
     };
@@ -114,7 +114,7 @@ fn deletions_count_for_running_transactions() {
 }
 
 #[test]
-fn neither_offsets_nor_groups_expire_while_a_transaction_has_offsets_of_them() {
+fn pending_offsets_prevent_expiry() {
     let later = Now { monotonic_ms: 0, wall_ms: 8 * DAY_MS };
     let sweep = |world: &mut World| {
         let tombstones = world.coordinator.expired(later, 7 * DAY_MS).unwrap();
@@ -137,7 +137,7 @@ fn neither_offsets_nor_groups_expire_while_a_transaction_has_offsets_of_them() {
 }
 
 #[test]
-fn offsets_of_deleted_topics_are_forgotten_also_within_transactions() {
+fn topic_deletion_removes_pending_offsets() {
     let (old, new) = (Uuid([1; 16]), Uuid([2; 16]));
     let mut world = World::new();
     let of = |topic_id, partition, offset| {

@@ -1,4 +1,4 @@
-//! A coordinator with the log of its partition, which other brokers take over.
+//! A test coordinator with a log that supports failover.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -20,20 +20,20 @@ pub(super) const SETTINGS: GroupSettings = GroupSettings {
 
 pub(super) const NOW: Now = Now { monotonic_ms: 0, wall_ms: 0 };
 
-/// Requests are numbers.
+/// Requests are identified by number.
 pub(super) struct World {
     pub(super) coordinator: Coordinator<u32>,
-    /// With the offset behind each batch.
+    /// Batches and their end offsets.
     log: Vec<(i64, Batch)>,
-    /// What lies before is committed.
+    /// The high watermark.
     pub(super) committed: i64,
-    /// Writes that wait, with the offsets behind them.
+    /// Pending writes and their end offsets.
     open: VecDeque<(WriteId, i64)>,
     pub(super) answers: BTreeMap<u32, Result<(), ErrorCode>>,
-    /// To members that join or synchronize.
+    /// JoinGroup and SyncGroup responses.
     pub(super) members_answers: Vec<Answer>,
     asked: u32,
-    /// The newest epoch of each producer: the partition refuses older ones.
+    /// The latest epoch of each producer. Older epochs are fenced.
     epochs: BTreeMap<i64, i16>,
 }
 
@@ -115,7 +115,7 @@ impl World {
         base_offset
     }
 
-    /// Writes a marker, which nobody has reported to the coordinator yet.
+    /// Writes a marker without notifying the coordinator.
     pub(super) fn mark(
         &mut self,
         producer: TransactionalProducer,
@@ -132,12 +132,12 @@ impl World {
         Ok(EndedTransaction { marker_offset, producer_id: producer.id, is_commit })
     }
 
-    /// The replicas have what lies before this offset.
+    /// Advances the high watermark to `end`.
     pub(super) fn commit_to(&mut self, end: i64) {
         self.committed = self.committed.max(end);
     }
 
-    /// The coordinator hears of the first writes that are committed, so many of them.
+    /// Notifies the coordinator of the first `count` committed writes.
     pub(super) fn hear(&mut self, count: usize) {
         for _ in 0..count {
             let next = self.open.pop_front_if(|(_, end)| *end <= self.committed);
@@ -160,7 +160,6 @@ impl World {
         self.coordinator.end_transaction(&ended, NOW);
     }
 
-    /// Only the log up to this offset is left.
     pub(super) fn truncate(&mut self, end: i64) {
         assert!(end >= self.committed, "what is committed is not lost");
         self.log.retain(|(batch_end, _)| *batch_end <= end);
@@ -178,7 +177,7 @@ impl World {
         self.coordinator = Coordinator::new(self.load(i64::MAX), SETTINGS).0;
     }
 
-    /// What a coordinator reads that knows so much to be committed.
+    /// Loads the log with high watermark `committed_end`.
     pub(super) fn load(&self, committed_end: i64) -> Shard<u32> {
         let mut replay = Replay::default();
         for (_, batch) in &self.log {
@@ -219,7 +218,7 @@ pub(super) fn at(partition: i32, offset: i64) -> CommitPartition {
     }
 }
 
-/// Who does not say that it is a member.
+/// Returns a non-member committer.
 pub(super) fn anybody(group: &str) -> Committer {
     Committer {
         group_id: Str::copy(group),

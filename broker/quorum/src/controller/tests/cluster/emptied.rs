@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// 0 was the only one in sync, and is there again with an empty disk.
+/// Broker 0 was the only ISR member and has returned with an empty disk.
 fn without_the_last_log() -> World {
     let mut world = world_with(4, &[0, 1, 2], 1);
     world.set_isr("t", &[0]).unwrap();
@@ -19,7 +19,7 @@ fn elect(world: &mut World) -> i32 {
 }
 
 #[test]
-fn whoever_has_a_log_is_elected_first() {
+fn prefers_replica_with_log() {
     let mut world = without_the_last_log();
     assert_eq!(elect(&mut world), 1);
     assert_eq!(*world.at("t").replicas, [0, 1, 2], "0 stays the preferred leader");
@@ -31,7 +31,7 @@ fn whoever_has_a_log_is_elected_first() {
 }
 
 #[test]
-fn another_order_of_the_replicas_makes_no_difference() {
+fn replica_order_is_irrelevant() {
     for order in [[0, 1, 2], [0, 2, 1], [2, 0, 1]] {
         let mut world = without_the_last_log();
         world.reassign("t", Some(&order)).unwrap();
@@ -40,16 +40,16 @@ fn another_order_of_the_replicas_makes_no_difference() {
 }
 
 #[test]
-fn one_without_a_log_is_elected_when_nobody_else_is_there() {
+fn elects_empty_replica_as_last_resort() {
     let mut world = without_the_last_log();
     world.silence(&[1, 2]);
     assert_eq!(elect(&mut world), 0);
     assert!(world.at("t").emptied_replicas.is_empty(), "the others are filled from it");
 }
 
-/// It comes by its own folder, and not by its registration.
+/// The loss is detected from the partition directory, not the registration.
 #[test]
-fn one_that_has_withdrawn_is_known_to_have_no_log() {
+fn withdrawn_replica_is_marked_empty() {
     let mut world = world_with(3, &[0, 1, 2], 1);
     let before = world.set_isr("t", &[0]).unwrap();
     world.withdraw(0, &before).unwrap();
@@ -62,9 +62,9 @@ fn one_that_has_withdrawn_is_known_to_have_no_log() {
     assert_eq!(elect(&mut world), 1, "a snapshot has it as well");
 }
 
-/// It has fetched next to nothing yet, and stands before the old replicas.
+/// The new replica has fetched almost nothing but precedes the old ones in the list.
 #[test]
-fn a_replica_that_a_reassignment_adds_has_no_log_yet() {
+fn added_replica_is_marked_empty() {
     let mut world = world_with(4, &[0, 1], 1);
     let before = world.set_isr("t", &[0]).unwrap();
     world.reassign("t", Some(&[0, 3])).unwrap();
@@ -74,9 +74,9 @@ fn a_replica_that_a_reassignment_adds_has_no_log_yet() {
     assert_eq!(elect(&mut world), 1);
 }
 
-/// The usual case of a disk that is replaced: its broker was away for long before.
+/// The common case: the broker was offline long before its disk was replaced.
 #[test]
-fn a_disk_that_is_replaced_while_its_replica_is_out_of_sync_is_known_to_be_empty() {
+fn out_of_sync_replica_with_new_disk_is_marked_empty() {
     let mut world = world_with(3, &[0, 1, 2], 1);
     world.silence(&[0]);
     world.come_back(0, -1, 77);
@@ -85,9 +85,9 @@ fn a_disk_that_is_replaced_while_its_replica_is_out_of_sync_is_known_to_be_empty
     assert_eq!(elect(&mut world), 2);
 }
 
-/// The power has failed everywhere, and 0 has lost its disk: it has no logs to open, so it is up before the others.
+/// After a power failure, broker 0 has lost its disk and starts first, having no logs to load.
 #[test]
-fn one_without_a_log_waits_for_the_others_until_an_administrator_asks() {
+fn empty_replica_requires_manual_election() {
     let mut world = world_with(3, &[0, 1, 2], 1);
     world.controller.settings.unclean_leader_election_enable = true;
     world.silence(&[0, 1, 2]);
@@ -98,7 +98,7 @@ fn one_without_a_log_waits_for_the_others_until_an_administrator_asks() {
 }
 
 #[test]
-fn one_without_a_log_leads_where_no_replica_has_one() {
+fn empty_replica_leads_when_all_are_empty() {
     let mut world = world_with(3, &[0, 1], 1);
     world.controller.settings.unclean_leader_election_enable = true;
     world.silence(&[0, 1]);
@@ -108,7 +108,7 @@ fn one_without_a_log_leads_where_no_replica_has_one() {
     assert!(world.at("t").leader >= 0);
 }
 
-/// Nothing but an empty log can ever come back.
+/// The unregistered broker can only return with an empty log.
 #[test]
 fn an_empty_replica_leads_where_the_other_is_unregistered() {
     let mut world = world_with(2, &[0, 1], 1);

@@ -1,9 +1,10 @@
-//! Brokers whose folders remember nothing: after a kill, copies of folders and file systems that number their files anew look so.
+//! Brokers without a stored epoch, as after a kill if the directory was copied or its inodes were
+//! renumbered.
 
 use super::*;
 
 #[test]
-fn a_partition_is_led_again_when_all_its_replicas_have_forgotten_their_registration() {
+fn elects_leader_when_all_replicas_lost_their_broker_epoch() {
     for order in [[0, 1, 2], [2, 1, 0], [1, 2, 0]] {
         for at_once in [true, false] {
             let mut world = world_with(3, &[0, 1, 2], 2);

@@ -1,10 +1,10 @@
-//! The last replica that was in sync may have lost the end of its log, and is the best there is.
+//! Tests for the last known ISR member, which is the best copy even if it lost its tail.
 
 use super::*;
 
-/// A reassignment has brought it there, and another one is asked for before it is back.
+/// A reassignment added the replica, and is overridden while the replica is offline.
 #[test]
-fn overriding_a_reassignment_keeps_the_last_that_was_in_sync() {
+fn overriding_reassignment_keeps_last_known_elr() {
     let mut world = world_with(4, &[0, 1], 1);
     world.reassign("t", Some(&[2, 3])).unwrap();
     world.set_isr("t", &[0, 2]).unwrap();

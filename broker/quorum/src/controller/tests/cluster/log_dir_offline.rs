@@ -1,9 +1,9 @@
-//! What the controller makes of brokers whose log directory takes no writes (KIP-858).
+//! Tests for offline log directories (KIP-858).
 
 use super::*;
 
 impl World {
-    /// Broker `id` (with the data folder that [`World::new`] gives it) says whether it can write.
+    /// Reports whether broker `id` can write to its directory from [`World::new`].
     pub(super) fn says(&mut self, id: i32, can_write: bool) -> HeartbeatAnswer {
         let directory = self.controller.image().broker(id).unwrap().directory_id;
         let command = BrokerHeartbeat {
@@ -20,7 +20,7 @@ impl World {
 }
 
 #[test]
-fn a_broker_that_cannot_write_leaves_at_once_and_joins_when_it_can() {
+fn unwritable_broker_leaves_isr_and_rejoins_on_recovery() {
     let mut world = world_with(3, &[0, 1, 2], 2);
     let epoch = world.at("t").leader_epoch;
     assert!(!world.says(0, false).is_fenced, "it keeps serving its remaining replicas");
@@ -33,7 +33,7 @@ fn a_broker_that_cannot_write_leaves_at_once_and_joins_when_it_can() {
     world.says(0, true);
     world.set_isr("t", &[1, 2, 0]).unwrap();
     assert_eq!(world.roles("t"), (1, vec![1, 2, 0], vec![]));
-    // A directory of another broker is none of its own.
+    // Another broker's directory is ignored.
     let other = world.controller.image().broker(1).unwrap().directory_id;
     let command = BrokerHeartbeat {
         broker_id: 2,
@@ -49,14 +49,14 @@ fn a_broker_that_cannot_write_leaves_at_once_and_joins_when_it_can() {
 }
 
 #[test]
-fn the_last_one_that_has_everything_leads_on_until_somebody_can_write() {
+fn last_complete_replica_leads_until_writable_one_joins() {
     let mut world = world_with(3, &[0, 1, 2], 2);
     for id in [0, 1, 2] {
         world.says(id, false);
     }
     assert_eq!(world.roles("t"), (2, vec![2], vec![1]), "2 can be read");
     world.says(1, true);
-    // 2 leads a follower that can write, which joins: it takes over.
+    // A writable follower joins the ISR and takes over from 2.
     let state = world.set_isr("t", &[2, 1]).unwrap();
     assert_eq!((state.leader, &*state.isr), (1, &[1][..]));
     assert_eq!(world.roles("t"), (1, vec![1], vec![2]));
@@ -71,13 +71,13 @@ fn an_eligible_replica_takes_over_from_the_last_in_sync() {
     assert_eq!(world.roles("t"), (1, vec![1], vec![0]));
 }
 
-/// Deleting a topic or expanding it must not take the leader away from what can still be read.
+/// Topic deletion or expansion must not leave a readable partition leaderless.
 #[test]
 fn a_partition_with_one_replica_is_read_while_its_disk_is_full() {
     let mut world = world_with(2, &[0], 1);
     world.says(0, false);
     assert_eq!(world.roles("t"), (0, vec![0], vec![]));
-    // Another life of the same folder: fenced at first, full still.
+    // Restart with the same directory: initially fenced, and still full.
     let epoch = world.epoch_of(0);
     world.come_back(0, epoch, 1);
     world.says(0, false);

@@ -1,4 +1,4 @@
-//! Who is eligible to lead when the minimum of in-sync replicas changes (KIP-966).
+//! Tests for the ELR when the minimum ISR changes (KIP-966).
 
 use super::*;
 
@@ -12,7 +12,7 @@ fn set(value: &str) -> ConfigOp {
     ConfigOp::Set(value.into())
 }
 
-/// 0 leads alone, below the minimum of 2; 1 left when nothing was committed any more.
+/// Broker 0 leads alone, below the minimum of 2. Broker 1 is eligible.
 fn below_minimum(replicas: &[i32]) -> World {
     let mut world = world_with(3, replicas, 2);
     world.set_isr("t", &[0]).unwrap();
@@ -21,7 +21,7 @@ fn below_minimum(replicas: &[i32]) -> World {
 }
 
 #[test]
-fn nobody_stays_eligible_when_the_leader_may_commit_alone() {
+fn clears_elr_when_leader_can_commit_alone() {
     let all_brokers = ConfigResource::Broker(None);
     for resource in [of_topic(), all_brokers] {
         let mut world = below_minimum(&[0, 1]);
@@ -29,18 +29,18 @@ fn nobody_stays_eligible_when_the_leader_may_commit_alone() {
         world.alter(&resource, &[(KEY, set("1"))]).unwrap();
         assert_eq!(world.roles("t"), (0, vec![0], vec![]), "{resource:?}");
         assert_eq!(world.controller.image().offset(), before + 2, "in the same frame");
-        // The one that has what 0 committed alone is the only one to lead.
+        // Only broker 0 may lead, since it committed alone.
         world.silence(&[0, 1]);
         world.heartbeat(1, false);
         assert_eq!(world.roles("t"), (-1, vec![], vec![0]), "{resource:?}");
-        // A higher minimum makes nobody complete again.
+        // Raising the minimum does not restore eligibility.
         world.alter(&resource, &[(KEY, set("2"))]).unwrap();
         assert_eq!(world.roles("t"), (-1, vec![], vec![0]), "{resource:?}");
     }
 }
 
 #[test]
-fn a_config_that_is_removed_changes_the_minimum_as_well() {
+fn deleting_config_changes_min_isr() {
     let mut world = world_with(2, &[0, 1], 1);
     world.alter(&of_topic(), &[(KEY, set("2"))]).unwrap();
     world.set_isr("t", &[0]).unwrap();
@@ -49,9 +49,9 @@ fn a_config_that_is_removed_changes_the_minimum_as_well() {
     assert_eq!(world.roles("t"), (0, vec![0], vec![]));
 }
 
-/// Nothing has been committed since they left, and nothing is by the new minimum.
+/// Nothing has been committed since they left, under either minimum.
 #[test]
-fn who_is_still_below_the_minimum_keeps_who_is_eligible() {
+fn keeps_elr_while_isr_is_below_minimum() {
     let mut world = world_with(3, &[0, 1, 2], 3);
     world.set_isr("t", &[0]).unwrap();
     world.alter(&of_topic(), &[(KEY, set("2"))]).unwrap();
@@ -61,10 +61,9 @@ fn who_is_still_below_the_minimum_keeps_who_is_eligible() {
     assert_eq!(world.roles("t"), (1, vec![1], vec![]), "1 leads since, and commits alone now");
 }
 
-/// Nobody was there when the minimum became lower, so several are eligible. Whoever leads then commits alone: if others stayed eligible,
-/// it would wait for them, and they may never return.
+/// The new leader must clear the ELR, or it would wait for replicas that may never return.
 #[test]
-fn who_is_elected_may_commit_when_the_minimum_was_lowered_while_nobody_led() {
+fn new_leader_can_commit_after_minimum_was_lowered_while_leaderless() {
     let mut world = below_minimum(&[0, 1]);
     world.silence(&[0, 1]);
     assert_eq!(world.roles("t"), (-1, vec![], vec![1, 0]));
@@ -74,9 +73,8 @@ fn who_is_elected_may_commit_when_the_minimum_was_lowered_while_nobody_led() {
     assert_eq!(world.roles("t"), (1, vec![1], vec![]));
 }
 
-/// The topic's own config holds, whatever is said for all brokers.
 #[test]
-fn a_default_does_not_concern_topics_with_a_config_of_their_own() {
+fn topic_override_takes_precedence_over_default() {
     let mut world = below_minimum(&[0, 1]);
     world.alter(&of_topic(), &[(KEY, set("2"))]).unwrap();
     world.alter(&ConfigResource::Broker(None), &[(KEY, set("1"))]).unwrap();
@@ -84,7 +82,7 @@ fn a_default_does_not_concern_topics_with_a_config_of_their_own() {
 }
 
 #[test]
-fn a_check_alone_changes_nobody() {
+fn validate_only_leaves_elr_unchanged() {
     let mut world = below_minimum(&[0, 1]);
     let changes = vec![(KEY.to_owned(), set("1"))];
     let resources = vec![ResourceChange { resource: of_topic(), changes, replace_all: false }];
@@ -92,9 +90,9 @@ fn a_check_alone_changes_nobody() {
     assert_eq!(world.roles("t"), (0, vec![0], vec![1]));
 }
 
-/// The node whose file has another minimum becomes the active controller.
+/// A node with a different static minimum becomes the active controller.
 #[test]
-fn a_new_controller_goes_by_its_own_minimum_from_the_start() {
+fn new_controller_applies_its_minimum_immediately() {
     let mut world = below_minimum(&[0, 1]);
     world.controller.settings.min_insync_replicas = 1;
     world.controller.begin_term();
@@ -107,13 +105,13 @@ fn a_new_controller_goes_by_its_own_minimum_from_the_start() {
 }
 
 #[test]
-fn a_single_broker_has_no_minimum_of_its_own() {
+fn rejects_per_broker_min_isr() {
     let mut world = World::new(2);
     let one = ConfigResource::Broker(Some(1));
     let refused = world.alter(&one, &[(KEY, set("1"))]).unwrap_err();
     assert_eq!(refused.code(), ErrorCode::INVALID_CONFIG);
     assert!(refused.to_string().contains("for the topic, or for all brokers"), "{refused}");
-    // One that an earlier version has taken can be removed.
+    // A value accepted by an earlier version can be removed.
     let old =
         MetadataRecord::Config { resource: one.clone(), key: KEY.into(), value: Some("1".into()) };
     let image = world.controller.image().with(&[old]).unwrap();
@@ -122,9 +120,9 @@ fn a_single_broker_has_no_minimum_of_its_own() {
     assert_eq!(world.controller.image().configs(&one), None);
 }
 
-/// Kafka takes the smaller of the two numbers; what is still being added does not count either.
+/// As in Kafka. Replicas that are being added do not count.
 #[test]
-fn a_partition_with_fewer_replicas_goes_by_their_number() {
+fn min_isr_is_capped_at_replication_factor() {
     let mut world = world_with(3, &[0], 2);
     let minimum = |world: &World| world.at("t").effective_min_isr(2);
     assert_eq!(minimum(&world), 1);

@@ -1,9 +1,9 @@
-//! Brokers that have registered and are not up yet: they open their logs, and some never come that far.
+//! Tests for registered brokers that are still loading logs or never finish starting.
 
 use super::*;
 
 impl World {
-    /// Two sessions go by; brokers that are up are heard of, but for `silent`.
+    /// Advances two sessions, with heartbeats from all active brokers except `silent`.
     fn wait_two_sessions(&mut self, silent: &[i32]) {
         for _ in 0..5 {
             self.now_ms += SESSION_MS / 2;
@@ -12,7 +12,7 @@ impl World {
         }
     }
 
-    /// Broker `id` starts again with all that it had.
+    /// Restarts broker `id` without data loss.
     fn register_whole(&mut self, id: i32) {
         let directory = self.controller.image().broker(id).unwrap().directory_id;
         self.register_again(id, self.epoch_of(id), directory.0[0]);
@@ -49,7 +49,7 @@ fn an_eligible_replica_leads_when_it_is_up_before_the_last_in_sync() {
 }
 
 #[test]
-fn the_only_replica_leads_however_long_it_opens_its_logs() {
+fn sole_replica_stays_leader_while_loading_logs() {
     let mut world = world_with(2, &[0], 1);
     world.register_whole(0);
     let before = world.at("t").clone();
@@ -58,9 +58,9 @@ fn the_only_replica_leads_however_long_it_opens_its_logs() {
     assert_eq!((world.at("t"), before.leader), (&before, 0));
 }
 
-/// Nobody else has everything; but an administrator can elect a leader only where there is none.
+/// No other replica is complete, but a manual election requires a leaderless partition.
 #[test]
-fn whoever_dies_before_its_first_heartbeat_leads_no_more() {
+fn broker_dying_before_first_heartbeat_loses_leadership() {
     for unclean in [false, true] {
         let mut world = world_with(3, &[0, 1, 2], 1);
         world.controller.settings.unclean_leader_election_enable = unclean;
@@ -89,7 +89,7 @@ fn whoever_dies_before_its_first_heartbeat_leads_no_more() {
 
 /// 0 is alive and has everything; 2 may lack records.
 #[test]
-fn a_review_of_who_is_eligible_keeps_a_leader_that_opens_its_logs() {
+fn elr_review_keeps_loading_leader() {
     for lowers_minimum in [false, true] {
         let mut world = without_power();
         world.controller.settings.unclean_leader_election_enable = true;
@@ -108,9 +108,9 @@ fn a_review_of_who_is_eligible_keeps_a_leader_that_opens_its_logs() {
     }
 }
 
-/// Heartbeats say that it is alive, and that it has applied no metadata yet. One that comes late changes nothing.
+/// Its heartbeats report no applied metadata. A late heartbeat changes nothing.
 #[test]
-fn a_leader_that_opens_its_logs_for_two_sessions_goes_on_leading() {
+fn leader_loading_for_two_sessions_keeps_leadership() {
     let mut world = without_power();
     world.controller.settings.unclean_leader_election_enable = true;
     world.register_whole(0);
@@ -138,9 +138,9 @@ fn a_leader_that_opens_its_logs_for_two_sessions_goes_on_leading() {
     assert_eq!(world.roles("t"), (0, vec![0], vec![1]));
 }
 
-/// 0 has everything. While it opens its logs and is heard of, 1 waits, which lags; when it is dead, 1 leads at once.
+/// Lagging broker 1 waits while 0 is loading, and leads as soon as 0 is dead.
 #[test]
-fn one_that_lags_leads_unless_the_last_in_sync_is_starting() {
+fn lagging_replica_leads_unless_last_isr_member_is_starting() {
     for starts in [true, false] {
         let mut world = world_with(2, &[0, 1], 1);
         world.controller.settings.unclean_leader_election_enable = true;
@@ -163,9 +163,9 @@ fn one_that_lags_leads_unless_the_last_in_sync_is_starting() {
     }
 }
 
-/// 1 was elected after the session of 0 had ended, and before its own had. It lags, and nobody waits for it.
+/// Lagging broker 1 was elected between the expiry of 0's session and its own.
 #[test]
-fn nobody_waits_for_an_eligible_replica_that_is_dead() {
+fn does_not_wait_for_dead_eligible_replica() {
     let mut world = world_with(2, &[0, 1], 1);
     world.controller.settings.unclean_leader_election_enable = true;
     world.set_isr("t", &[0]).unwrap();
@@ -176,9 +176,9 @@ fn nobody_waits_for_an_eligible_replica_that_is_dead() {
     assert_eq!(world.at("t").leader, 0);
 }
 
-/// Their processes die at once. 0 has everything, and 1 lags.
+/// Both die simultaneously. Broker 0 has all records and 1 lags.
 #[test]
-fn a_broker_is_not_elected_in_place_of_one_that_died_with_it() {
+fn does_not_elect_broker_that_died_with_leader() {
     let mut world = world_with(2, &[0, 1], 1);
     world.controller.settings.unclean_leader_election_enable = true;
     world.set_isr("t", &[0]).unwrap();
@@ -192,7 +192,7 @@ fn a_broker_is_not_elected_in_place_of_one_that_died_with_it() {
 
 /// 0 has everything and opens its logs, 1 lags and is up, 2 comes back without its log.
 #[test]
-fn a_replica_that_withdraws_does_not_end_the_wait_for_one_that_starts() {
+fn withdrawal_does_not_end_wait_for_starting_replica() {
     let mut world = world_with(3, &[0, 1, 2], 1);
     world.controller.settings.unclean_leader_election_enable = true;
     world.set_isr("t", &[0]).unwrap();
@@ -203,7 +203,7 @@ fn a_replica_that_withdraws_does_not_end_the_wait_for_one_that_starts() {
     let known = world.at("t").clone();
     world.withdraw(2, &known).unwrap();
     assert_eq!(world.roles("t"), (-1, vec![], vec![0]));
-    // If it never gets up, the second round ends the wait.
+    // If it never becomes active, the second round ends the wait.
     assert_eq!(world.run(ElectMissingLeaders), 0);
     assert_eq!(world.run(ElectMissingLeaders), 1);
     assert_eq!(world.at("t").leader, 1);

@@ -1,9 +1,9 @@
-//! Brokers that are unregistered, and those that register under their ids later.
+//! Tests for unregistered brokers and the reuse of their ids.
 
 use super::*;
 
 #[test]
-fn who_returns_after_it_with_an_empty_disk_cannot_lead() {
+fn reused_id_with_empty_disk_cannot_lead() {
     let mut world = world_with(3, &[0, 1], 2);
     world.silence(&[1]);
     assert_eq!(world.roles("t"), (0, vec![0], vec![1]));
@@ -16,9 +16,9 @@ fn who_returns_after_it_with_an_empty_disk_cannot_lead() {
     assert_eq!(world.roles("t").0, 0);
 }
 
-/// Earlier versions left unregistered brokers among the eligible ones.
+/// Earlier versions left unregistered brokers in the ELR.
 #[test]
-fn who_is_not_registered_counts_nowhere_when_it_comes() {
+fn unknown_broker_loses_eligibility_on_registration() {
     let mut world = world_with(3, &[0, 1], 2);
     world.silence(&[1]);
     let gone = MetadataRecord::UnregisterBroker { broker_id: 1 };
@@ -29,9 +29,9 @@ fn who_is_not_registered_counts_nowhere_when_it_comes() {
     assert_eq!(world.roles("t"), (0, vec![0], vec![]));
 }
 
-/// Earlier versions unregistered brokers that were the only ones with some records.
+/// Earlier versions could unregister a broker with the only copy of some records.
 #[test]
-fn the_only_one_that_has_records_leads_again_after_an_earlier_version_unregistered_it() {
+fn sole_copy_unregistered_by_older_version_leads_again() {
     for (remembers, leader) in [(3, 1), (-1, -1)] {
         let mut world = world_with(2, &[1], 1);
         world.silence(&[1]);
@@ -45,7 +45,7 @@ fn the_only_one_that_has_records_leads_again_after_an_earlier_version_unregister
 }
 
 #[test]
-fn the_last_that_has_everything_is_not_unregistered() {
+fn rejects_unregistering_last_complete_replica() {
     let mut world = world_with(2, &[0, 1], 1);
     let refused = |world: &mut World| world.run(UnregisterBroker { broker_id: 0 }).unwrap_err();
     world.silence(&[1]);
@@ -54,7 +54,7 @@ fn the_last_that_has_everything_is_not_unregistered() {
     assert!(error.to_string().contains("t-0"), "{error}");
     world.silence(&[0, 1]);
     refused(&mut world);
-    // Its folder turns out to be an old copy: it may be the best there is all the same.
+    // Its directory is a stale copy, but may still be the best available.
     world.controller.settings.unclean_leader_election_enable = false;
     world.come_back(0, -1, 1);
     assert_eq!(world.roles("t"), (0, vec![0], vec![]));

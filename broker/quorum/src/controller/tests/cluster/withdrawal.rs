@@ -1,9 +1,9 @@
-//! What the controller makes of a replica whose broker has lost its log, or cannot open it.
+//! Tests for replicas whose log is lost or cannot be opened.
 
 use super::*;
 
 impl World {
-    /// Broker `id` says, of the state that it knows, that it holds nothing of partition 0.
+    /// Withdraws broker `id` from partition 0, based on the state it knows.
     pub(super) fn withdraw(
         &mut self,
         id: i32,
@@ -33,13 +33,13 @@ fn a_leader_without_its_log_hands_over_and_is_not_eligible() {
     world.withdraw(0, &before).unwrap();
     assert_eq!(world.roles("t"), (1, vec![1], vec![]));
     assert_eq!(world.at("t").leader_epoch, before.leader_epoch + 1);
-    // It has fetched everything by the time at which its request comes again.
+    // The replica has caught up by the time the duplicate request arrives.
     world.set_isr("t", &[1, 0]).unwrap();
     world.withdraw(0, &before).unwrap_err();
     assert_eq!(world.roles("t"), (1, vec![1, 0], vec![]));
 }
 
-/// Nobody would know what the others have truncated to its empty log.
+/// The followers would silently truncate to its empty log.
 #[test]
 fn an_eligible_replica_without_its_log_is_not_elected() {
     let mut world = world_with(3, &[0, 1, 2], 2);
@@ -56,7 +56,7 @@ fn an_eligible_replica_without_its_log_is_not_elected() {
 }
 
 #[test]
-fn only_a_replica_withdraws_and_only_itself() {
+fn replica_can_withdraw_only_itself() {
     let mut world = world_with(4, &[0, 1, 2], 2);
     let before = world.at("t").clone();
     assert!(matches!(world.withdraw(3, &before), Err(IsrError::Fenced(_))));

@@ -1,30 +1,30 @@
-//! What one broker has, and what it knows.
+//! The model of one broker.
 
 use super::step::Loses;
 use crate::image::PartitionImage;
 
-/// What a broker acts by.
+/// A broker's view of the partition.
 #[derive(Debug, Clone)]
 pub(super) struct Known {
     pub(super) partition: PartitionImage,
     /// `min.insync.replicas`.
     pub(super) minimum: usize,
-    /// Nobody but those in sync may lead, as far as is known: only then anything is committed.
+    /// Whether the ELR is known to be empty, which commits require.
     pub(super) nobody_eligible: bool,
     /// Replicas that a proposal would add: they count as in sync.
     pub(super) counted: Vec<i32>,
 }
 
 impl Known {
-    /// What the metadata says now, and what was known before.
+    /// Merges new metadata with the previous view.
     pub(super) fn new(partition: PartitionImage, minimum: usize, before: Option<Self>) -> Self {
-        // While nothing is decided, those whom a proposal would add still count.
+        // Proposed additions still count while the proposal is pending.
         let same = |of: &Self| of.partition.partition_epoch == partition.partition_epoch;
         let counted = before.filter(same).map(|before| before.counted).unwrap_or_default();
         Self { nobody_eligible: partition.elr.is_empty(), partition, minimum, counted }
     }
 
-    /// The controller's answer says who is in sync, and not who is eligible.
+    /// Applies the controller's response, which has the ISR but not the ELR.
     pub(super) fn answered(&mut self, answer: &PartitionImage) {
         if answer.partition_epoch <= self.partition.partition_epoch {
             return;
@@ -36,7 +36,7 @@ impl Known {
         self.partition = PartitionImage { replicas, ..answer.clone() };
     }
 
-    /// Whose copies the leader waits for; `None`: it commits nothing.
+    /// Returns the replicas required for a commit, or `None` if the leader cannot commit.
     pub(super) fn waits_for(&self) -> Option<Vec<i32>> {
         let enough = self.partition.isr.len() >= self.partition.effective_min_isr(self.minimum);
         let mut ids = self.partition.isr.to_vec();
@@ -49,14 +49,13 @@ impl Known {
 #[derive(Debug, Clone)]
 pub(super) struct Broker {
     pub(super) is_up: bool,
-    /// Its registration.
     pub(super) epoch: i64,
-    /// The registration that its folder remembers.
+    /// The epoch stored in its directory.
     pub(super) noted: i64,
     pub(super) disk: u8,
-    /// It has everything that was committed.
+    /// Whether it has all committed records.
     pub(super) has_all: bool,
-    /// What it acts by; nothing before it has seen its registration.
+    /// Its view, or `None` until it has seen its registration.
     pub(super) known: Option<Known>,
 }
 
@@ -66,13 +65,12 @@ impl Broker {
         Self { is_up: true, epoch, noted: epoch, disk, has_all: true, known: None }
     }
 
-    /// The leader and its epoch that it goes by.
+    /// Returns the leader and leader epoch known to this broker.
     pub(super) fn leader(&self) -> Option<(i32, i32)> {
         let known = self.known.as_ref().filter(|_| self.is_up)?;
         Some((known.partition.leader, known.partition.leader_epoch))
     }
 
-    /// Its process ends.
     pub(super) fn stop(&mut self, loses: Loses) -> Option<()> {
         if !self.is_up {
             return None;

@@ -1,4 +1,4 @@
-//! A number for a state: of epochs only the order counts.
+//! State hashing, in which only the relative order of epochs matters.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 

@@ -1,11 +1,11 @@
-//! What brokers do: they learn, commit, propose, register, and say that they are there.
+//! Broker actions in the model.
 
 use super::broker::Known;
 use super::world::{MINIMUM, Partition, TOPIC};
 use super::*;
 
 impl Partition {
-    /// A broker takes the newest metadata. It acts by none from before its registration.
+    /// Applies the latest metadata, ignoring any from before the broker's registration.
     pub(super) fn learn(&mut self, id: i32) -> Option<()> {
         let image = Arc::clone(self.controller.image());
         let minimum = image.topic(TOPIC)?.configs.get(MINIMUM)?.parse().ok()?;
@@ -18,7 +18,7 @@ impl Partition {
             broker.noted = broker.epoch;
         }
         let partition = image.partition(TOPIC, 0)?.clone();
-        // A replica that is not to be here is removed.
+        // An unassigned replica is deleted.
         broker.has_all &= partition.replicas.contains(&id);
         broker.known = Some(Known::new(partition, minimum, broker.known.take()));
         Some(())
@@ -30,8 +30,8 @@ impl Partition {
         of.is_some() && self.brokers[id as usize].leader() == of
     }
 
-    /// Whoever leads, or did and does not know better, commits a record if it can. Those whom it waits for have it, and in the worst
-    /// case nobody else.
+    /// Lets every current or stale leader commit a record if it can. Assumes the worst case: only
+    /// the required replicas receive it.
     pub(super) fn commit(&mut self) {
         for leader in self.ids() {
             let known = self.brokers[leader as usize].known.as_ref();
@@ -44,7 +44,7 @@ impl Partition {
         }
     }
 
-    /// A leader removes a replica from those in sync, or adds one that has just fetched everything.
+    /// Proposes removing a replica from the ISR, or adding one that has caught up.
     pub(super) fn propose(&mut self, leader: i32, other: i32) -> Option<()> {
         let follows = self.follows(other, leader);
         let (has_all, other_epoch) =
@@ -82,7 +82,7 @@ impl Partition {
         Some(())
     }
 
-    /// A process that has started registers, and so does one whose registration is not known any more.
+    /// Registers a broker that has restarted or been unregistered.
     pub(super) fn register(&mut self, id: i32) -> Option<()> {
         let broker = &self.brokers[id as usize];
         let registered = self.controller.image().broker(id).map(|of| of.epoch);

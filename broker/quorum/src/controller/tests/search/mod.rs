@@ -1,8 +1,8 @@
-//! Goes through everything that may happen to one partition within bounds, over the real controller: brokers that stop, lose what
-//! they have, come back, are fenced or unregistered, leaders that know old metadata, proposals that arrive late, reassignments,
-//! other minimums. Whoever leads must have every record that was ever committed.
+//! Bounded model checking of one partition against the real controller. Covers crashes, data loss,
+//! restarts, fencing, unregistration, stale metadata, delayed proposals, reassignments and minimum
+//! ISR changes. Every leader must have all committed records.
 //!
-//! What brokers do is a model of `replica`: what is committed is only where the leader waits for it.
+//! Brokers model `replica`: a committed record reaches only the replicas that the leader waits for.
 
 mod broker;
 mod digest;
@@ -17,10 +17,10 @@ use crate::controller::Planted;
 use step::{Budget, Loses, Step};
 use world::Partition;
 
-/// The most states of one search: seconds for all of them in a debug build.
+/// Maximum states per search, so that all searches take seconds in a debug build.
 const MAX_STATES: usize = 2_000;
 
-/// Broker 1 has been away, and is back outside the in-sync replicas.
+/// Broker 1 was offline and has returned outside the ISR.
 const BACK: &[Step] = &[Step::Fence(1), Step::Learn(0), Step::Unfence(1)];
 /// Only broker 0 is in sync; 2 is eligible, and 1 is not.
 const ALONE: &[Step] = &[Step::Fence(1), Step::Fence(2), Step::Learn(0)];
@@ -36,7 +36,7 @@ const NOTHING: Budget = Budget {
     unregistrations: 0,
 };
 
-/// The shortest way to a leader that lacks committed records, if there is one among the first [`MAX_STATES`].
+/// Returns the shortest trace within [`MAX_STATES`] to a leader that lacks committed records.
 fn search(begun: &[Step], budget: Budget, bug: Option<Planted>) -> Option<Vec<Step>> {
     let first = Partition::new(begun, budget, bug);
     let mut seen = HashSet::from([first.digest()]);
@@ -72,7 +72,7 @@ fn way(reached: &[(usize, Step)]) -> Vec<Step> {
 }
 
 #[test]
-fn whoever_leads_has_all_that_was_committed() {
+fn leader_has_all_committed_records() {
     let budgets = [
         Budget { stops: 2, fences: 2, proposals: 1, ..NOTHING },
         Budget { tails: 1, stops: 1, fences: 2, proposals: 2, ..NOTHING },
@@ -88,9 +88,9 @@ fn whoever_leads_has_all_that_was_committed() {
     }
 }
 
-/// A search that finds nothing proves something only when it would find what is wrong.
+/// Verifies that the search can detect violations.
 #[test]
-fn mistakes_are_found() {
+fn finds_injected_bugs() {
     let fences = |fences: u8| Budget { fences, ..NOTHING };
     let old = [Step::Propose(0, 1), Step::Fence(2), Step::Learn(0)];
     let proposed = [BACK, &[Step::Propose(0, 1), Step::Stop(1, Loses::Tail)]].concat();

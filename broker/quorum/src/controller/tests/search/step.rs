@@ -1,15 +1,15 @@
-//! What may happen next.
+//! Transitions of the model.
 
 use super::world::{Partition, TARGETS};
 
-/// How much may still happen.
+/// The remaining number of events of each kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct Budget {
-    /// A process that ends, with all that it had on its disk.
+    /// Process stops without data loss.
     pub(super) stops: u8,
-    /// A machine that stops and loses the end of the log.
+    /// Machine crashes that lose the log tail.
     pub(super) tails: u8,
-    /// A broker that comes back with an empty disk.
+    /// Disk replacements.
     pub(super) disks: u8,
     pub(super) fences: u8,
     pub(super) proposals: u8,
@@ -18,7 +18,7 @@ pub(super) struct Budget {
     pub(super) unregistrations: u8,
 }
 
-/// What a process loses when it ends.
+/// The data lost when a process stops.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Loses {
     Nothing,
@@ -26,14 +26,13 @@ pub(super) enum Loses {
     Disk,
 }
 
-/// Something that happens.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Step {
-    /// A broker takes the newest metadata.
+    /// A broker applies the latest metadata.
     Learn(i32),
-    /// A leader proposes to add a replica to those in sync, or to remove it.
+    /// A leader proposes adding a replica to the ISR or removing it.
     Propose(i32, i32),
-    /// A proposal arrives, and perhaps its answer.
+    /// A proposal is delivered, and optionally its response.
     Arrive {
         index: usize,
         answered: bool,
@@ -43,7 +42,7 @@ pub(super) enum Step {
     Fence(i32),
     Unfence(i32),
     Minimum(usize),
-    /// To one of [`TARGETS`]; back to where it was.
+    /// Reassigns to one of [`TARGETS`], or cancels.
     Reassign(Option<usize>),
     Unregister(i32),
 }

@@ -14,7 +14,7 @@ pub(super) const TARGETS: [&[i32]; 3] = [&[3, 1, 2], &[3, 0], &[1]];
 pub(super) struct Partition {
     pub(super) controller: Controller,
     pub(super) brokers: Vec<Broker>,
-    /// On their way.
+    /// In-flight proposals.
     pub(super) proposals: Vec<AlterPartition>,
     pub(super) left: Budget,
     /// Registrations so far.
@@ -22,7 +22,7 @@ pub(super) struct Partition {
 }
 
 impl Partition {
-    /// Brokers 0, 1 and 2 have the partition, and need two for a record; `begun` has happened since.
+    /// Creates a partition on brokers 0, 1 and 2 with minimum ISR 2, then applies `begun`.
     pub(super) fn new(begun: &[Step], left: Budget, bug: Option<Planted>) -> Self {
         let mut world = World::new(4);
         world.controller.plant(bug);
@@ -49,20 +49,20 @@ impl Partition {
         self.controller.image().partition(TOPIC, 0).unwrap()
     }
 
-    /// Whether the broker that the controller takes for the leader acts as one, and lacks something.
+    /// Returns whether the elected leader acts as leader while missing committed records.
     pub(super) fn leads_without_all(&self) -> bool {
         let now = (self.now().leader, self.now().leader_epoch);
         let broker = usize::try_from(now.0).ok().and_then(|leader| self.brokers.get(leader));
         broker.is_some_and(|broker| broker.leader() == Some(now) && !broker.has_all)
     }
 
-    /// The state after a step; `None` when it cannot be taken, or ends what is looked at.
+    /// Returns the next state, or `None` if the step is disabled or out of scope.
     pub(super) fn after(&self, step: Step) -> Option<Self> {
         let mut next = self.clone();
         next.left.spend(step);
         next.take(step)?;
         next.commit();
-        // Nobody was left who was sure to have everything: whoever leads after that may lack something.
+        // Once no complete replica is left, any leader may lack records.
         let before = self.now();
         let gone = before.isr.is_empty() && before.elr.is_empty() && next.now().leader >= 0;
         (!gone).then_some(next)

@@ -8,7 +8,7 @@ use crate::TransactionVersion;
 use crate::transaction::State;
 
 impl World {
-    /// A client has the transactional id: all transactions before it are over.
+    /// Records a successful initialization. All earlier transactions must have ended.
     pub(super) fn initialized(&mut self, request: &Request) {
         let open: HashSet<Tag> = self.data.iter().flat_map(Data::open).collect();
         let id = &request.transactional_id;
@@ -19,17 +19,17 @@ impl World {
         self.fenced.remove(&request.instance);
     }
 
-    /// A transaction has ended somewhere.
+    /// Records an observed transaction outcome.
     pub(super) fn ended(&mut self, tag: Tag, commit: bool) {
         let known = *self.ends.entry(tag).or_insert(commit);
         assert_eq!(known, commit, "transaction {tag} is both committed and aborted");
     }
 
-    /// Everything goes well: what was begun comes to its end, then every client can work.
+    /// Stops faults, then checks that all transactions end and every client makes progress.
     pub(super) fn recover(&mut self) {
         self.is_calm = true;
         self.rounds(40, None);
-        // Some answers were lost.
+        // Some responses were lost.
         self.clients.iter_mut().filter(|client| client.waiting.is_some()).for_each(Client::give_up);
         assert!(self.data.iter().all(|data| data.open().next().is_none()), "a transaction hangs");
         for held in self.coordinator.ids.values() {
@@ -51,7 +51,7 @@ impl World {
         assert_eq!(self.requests.keys().find(waits), None, "a request has no answer");
     }
 
-    /// One client works, or none.
+    /// Runs `rounds` rounds with at most one active client.
     fn rounds(&mut self, rounds: usize, client: Option<usize>) {
         for _ in 0..rounds {
             client.into_iter().for_each(|client| self.act(client));

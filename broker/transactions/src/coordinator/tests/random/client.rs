@@ -6,23 +6,22 @@ use crate::{Answer, Producer, TransactionVersion};
 
 pub(super) const PARTITIONS: i32 = 3;
 
-/// What a client asks for.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Ask {
     Init(Option<Producer>),
-    /// By version 0, before the first record in a partition.
+    /// In version 0, precedes the first record in a partition.
     Add(i32),
-    /// A record, by way of the partition's leader.
+    /// A record sent to the partition leader.
     Write(i32),
     End(bool),
 }
 
-/// A client that runs transactions, one request after the other. When it is fenced it begins anew, as another instance.
+/// A transactional client with one request in flight. Restarts as a new instance when fenced.
 #[derive(Debug)]
 pub(super) struct Client {
     pub(super) transactional_id: Str,
     pub(super) version: TransactionVersion,
-    /// From the next transaction on.
+    /// Version to use from the next transaction.
     pub(super) next_version: TransactionVersion,
     pub(super) instance: u64,
     pub(super) producer: Producer,
@@ -47,7 +46,7 @@ impl Client {
         }
     }
 
-    /// The answer does not come.
+    /// Times out the pending request.
     pub(super) fn give_up(&mut self) {
         self.waiting = None;
         if let Ask::Add(_) | Ask::Write(_) = self.next {
@@ -55,7 +54,7 @@ impl Client {
         }
     }
 
-    /// `fresh` is the name of a new instance or transaction.
+    /// Handles a response. `fresh` is the id to use for a new instance or transaction.
     pub(super) fn answered(&mut self, answer: Answer, fresh: u64, random: &mut Rng) {
         self.waiting = None;
         let error = match answer {

@@ -4,10 +4,10 @@ use protocol::ErrorCode;
 
 use crate::{Markers, Producer};
 
-/// A transaction of a client.
+/// Identifier of a client's transaction.
 pub(super) type Tag = u64;
 
-/// What the leader of a partition knows of producers.
+/// Producer state of a partition leader.
 #[derive(Debug, Default)]
 pub(super) struct Data {
     /// By producer id.
@@ -23,12 +23,12 @@ struct Seen {
 }
 
 impl Data {
-    /// What must not change between the verification of a record and its append.
+    /// Returns a value that must not change between verification and append.
     pub(super) fn guard(&self, producer: Producer) -> u64 {
         self.producers.get(&producer.id).map_or(0, |seen| seen.markers)
     }
 
-    /// Appends a record; `false`: it is refused.
+    /// Appends a record. Returns `false` if it is rejected.
     pub(super) fn append(&mut self, producer: Producer, tag: Tag, guard: u64) -> bool {
         let seen = self.producers.entry(producer.id).or_default();
         if seen.markers != guard || producer.epoch < seen.epoch {
@@ -39,7 +39,7 @@ impl Data {
         true
     }
 
-    /// Takes a marker as Kafka's `ProducerAppendInfo` does; gives the transaction that it has ended.
+    /// Applies a marker like Kafka's `ProducerAppendInfo`. Returns the transaction it ended.
     pub(super) fn mark(&mut self, markers: &Markers) -> Result<Option<Tag>, ErrorCode> {
         let epoch = markers.producer.epoch;
         let seen = self.producers.entry(markers.producer.id).or_default();

@@ -1,9 +1,9 @@
-//! Clients, partitions and a network from a seed, against what transactions promise:
-//! - a transaction is committed in all of its partitions or aborted in all of them, as its producer was answered;
-//! - records of two transactions never end by one marker;
-//! - a producer that another one has fenced changes nothing;
+//! Seeded simulation of clients, partitions and a network that checks these guarantees:
+//! - a transaction commits or aborts in all its partitions, as reported to its producer;
+//! - one marker never ends records of two transactions;
+//! - a fenced producer has no effect;
 //! - every request is answered once;
-//! - when nothing fails any more, every transaction ends and every transactional id can be used.
+//! - once faults stop, every transaction ends and every transactional id is usable.
 
 mod checks;
 mod client;
@@ -17,7 +17,7 @@ use world::World;
 const SEEDS: u64 = 200;
 
 #[test]
-fn transactions_keep_their_promises() {
+fn guarantees_hold_under_random_faults() {
     let (mut commits, mut aborts) = (0, 0);
     for seed in 0..SEEDS {
         let outcome = std::panic::catch_unwind(|| {

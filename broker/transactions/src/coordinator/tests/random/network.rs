@@ -7,13 +7,12 @@ use crate::coordinator::End;
 use crate::transaction::Initialize;
 use crate::{Answer, Markers, Producer, TransactionVersion};
 
-/// What is under way.
 #[derive(Debug, Clone)]
 pub(super) enum Message {
     /// A request, by its number.
     Ask(u64),
     Reply(u64, Answer),
-    /// The answer to the leader of the partition that a record is for.
+    /// Verification result for a partition leader.
     Verified(u64, Result<(), ErrorCode>),
     /// To a partition.
     Mark(Markers, i32),
@@ -34,14 +33,14 @@ pub(super) struct Request {
 }
 
 impl Request {
-    /// Whether the client wants the transactional id, whoever has it.
+    /// Returns whether the request claims the transactional id unconditionally.
     fn begins(&self) -> bool {
         matches!(self.ask, Ask::Init(None))
     }
 }
 
 impl World {
-    /// A client sends its next request, or does not wait any longer.
+    /// Makes a client send its next request or time out.
     pub(super) fn act(&mut self, number: usize) {
         let client = &mut self.clients[number];
         if let Some(waiting) = client.waiting {
@@ -49,7 +48,8 @@ impl World {
                 let client = &mut self.clients[number];
                 client.give_up();
                 if !client.version.raises_epoch() {
-                    // By version 0 nothing protects from what arrives later than the next request.
+                    // Version 0 has no protection against a request that arrives after its
+                    // successor.
                     self.lose(waiting);
                 }
             }
@@ -164,7 +164,7 @@ impl World {
         }
     }
 
-    /// The leader of a partition appends a record whose transaction is open.
+    /// Appends a record if its transaction was verified.
     fn verified(&mut self, number: u64, verified: Result<(), ErrorCode>) {
         let request = self.requests[&number].clone();
         let Ask::Write(partition) = request.ask else { panic!("{request:?}") };
@@ -182,7 +182,7 @@ impl World {
     fn mark(&mut self, markers: Markers, partition: i32) {
         let late = ErrorCode::REQUEST_TIMED_OUT;
         if self.happens(10) {
-            // The leader changes, or the marker is lost; by version 2 it may also arrive later.
+            // The leader changes or the marker is lost. In version 2 it may also arrive late.
             if markers.version.raises_epoch() && self.happens(50) {
                 self.network.push(Message::Mark(markers.clone(), partition));
             }

@@ -22,7 +22,7 @@ const SETTINGS: Settings = Settings {
 
 pub(super) struct World {
     pub(super) random: Rng,
-    /// Nothing fails any more.
+    /// Whether fault injection has stopped.
     pub(super) is_calm: bool,
     pub(super) cluster: TransactionVersion,
     pub(super) coordinator: Coordinator<u64>,
@@ -36,13 +36,13 @@ pub(super) struct World {
     pub(super) clients: Vec<Client>,
     pub(super) data: Vec<Data>,
     pub(super) network: Vec<Message>,
-    /// Answers of partitions that have arrived, and may again.
+    /// Delivered marker responses, which may be redelivered.
     pub(super) marked: Vec<(Markers, i32, ErrorCode)>,
     pub(super) requests: HashMap<u64, Request>,
     pub(super) answered: HashSet<u64>,
-    /// Instances of clients that another one has replaced.
+    /// Fenced client instances.
     pub(super) fenced: HashSet<u64>,
-    /// Whether transactions were committed, as partitions and clients know it.
+    /// Whether each transaction committed, as observed by partitions and clients.
     pub(super) ends: HashMap<Tag, bool>,
 }
 
@@ -52,7 +52,7 @@ impl World {
         let cluster = TransactionVersion(if random.u8(..) < 200 { 2 } else { 1 });
         let mut log = Vec::new();
         for (id, name) in [(1, "a"), (2, "b")] {
-            // Few epochs are left.
+            // Start close to epoch exhaustion.
             let producer = Producer { id, epoch: i16::MAX - random.i16(1..10) };
             let last = Transaction { producer, ..Transaction::new(id, TIMEOUT_MS, 0) };
             log.push(record::encode(&name.into(), Some(&last)).unwrap());
@@ -90,7 +90,6 @@ impl World {
         self.last_number
     }
 
-    /// Whether something happens, so many times of 100.
     pub(super) fn happens(&mut self, percent: u8) -> bool {
         !self.is_calm && self.random.u8(0..100) < percent
     }
@@ -103,7 +102,7 @@ impl World {
             }
             50..75 => {
                 let client = self.random.usize(0..self.clients.len());
-                // Whoever was fenced leaves the transactional id to the others for a while.
+                // A fenced client backs off before reclaiming the transactional id.
                 if !matches!(self.clients[client].next, Ask::Init(None)) || self.happens(5) {
                     self.act(client);
                 }
@@ -156,7 +155,7 @@ impl World {
         self.carry_out(out);
     }
 
-    /// Another level of `transaction.version` is finalized. Not all clients hear of it.
+    /// Finalizes a new `transaction.version`. Only some clients learn of it.
     pub(super) fn finalize(&mut self, cluster: TransactionVersion) {
         self.cluster = cluster;
         self.coordinator.finalize(cluster);
@@ -165,7 +164,7 @@ impl World {
         }
     }
 
-    /// Another broker leads from now on. It has all that is committed, and some of what is not.
+    /// Elects a new leader, which has all committed and some uncommitted records.
     fn move_coordinator(&mut self) {
         self.log.truncate(self.random.usize(self.committed..=self.log.len()));
         self.committed = self.log.len();
@@ -223,12 +222,11 @@ impl World {
     }
 }
 
-/// What the clients of a cluster at this level work by.
+/// Returns the version that clients use at this cluster level.
 fn of_clients(cluster: TransactionVersion) -> TransactionVersion {
     if cluster.raises_epoch() { cluster } else { TransactionVersion::V0 }
 }
 
-/// What the log says.
 fn replay(log: &[KeyValue]) -> Replay {
     let mut replay = Replay::default();
     for (key, value) in log {
