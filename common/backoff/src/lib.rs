@@ -1,7 +1,8 @@
 //! Exponential backoff for retry loops.
 //!
 //! [`Backoff`] computes delays and the caller sleeps. It uses no clock and no randomness, so it is
-//! also suitable for deterministic state machines. Apply [`jitter`] where many callers fail together.
+//! also suitable for deterministic state machines. Apply [`jitter`] where many callers fail
+//! together.
 
 use std::ops::Range;
 use std::time::Duration;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use backoff::{Backoff, jitter};
 
-/// Why a list of addresses cannot be used.
+/// Error for an invalid list of bootstrap addresses.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {
     /// Not `host:port`.
@@ -15,31 +15,32 @@ pub enum ConfigError {
     NoAddress,
 }
 
-/// Settings shared by everything made from one [`crate::Client`]. Defaults are those of Kafka's Java clients.
+/// Settings shared by everything made from one [`crate::Client`]. Defaults are those of Kafka's
+/// Java clients.
 #[derive(Debug, Clone)]
 pub struct ClientConfig {
-    /// Addresses (`host:port`) to learn the cluster from; one that answers is enough.
+    /// Bootstrap addresses (`host:port`). At least one must be reachable.
     pub bootstrap: Vec<String>,
-    /// Name that the broker's logs and quotas know this client by.
+    /// Client id used in broker logs and quotas.
     pub client_id: String,
-    /// Longest wait for one answer; then the connection is given up. Default 30 000.
+    /// Response timeout, after which the connection is closed. Default 30 000.
     pub request_timeout_ms: u32,
-    /// Longest time that an operation is tried again before its last error is reported. Default 60 000.
+    /// Maximum time to retry an operation before returning its last error. Default 60 000.
     pub retry_timeout_ms: u32,
-    /// Longest wait for a TCP connection and its first answer. Default 10 000.
+    /// Timeout for the TCP connection and its first response. Default 10 000.
     pub connect_timeout_ms: u32,
-    /// First pause before another try; it doubles up to `retry_backoff_max_ms`, with jitter. Default 100.
+    /// Initial retry backoff. Doubles up to `retry_backoff_max_ms`, with jitter. Default 100.
     pub retry_backoff_ms: u32,
-    /// Longest pause before another try. Default 1 000.
+    /// Maximum retry backoff. Default 1 000.
     pub retry_backoff_max_ms: u32,
-    /// Age at which metadata is fetched anew even when nothing went wrong. Default 300 000.
+    /// Age at which metadata is refreshed even without errors. Default 300 000.
     pub metadata_max_age_ms: u32,
-    /// Longest answer that is accepted, in bytes; a longer one closes the connection. Default 100 MiB.
+    /// Maximum response size in bytes. A larger one closes the connection. Default 100 MiB.
     pub max_response_bytes: usize,
 }
 
 impl ClientConfig {
-    /// Defaults, with addresses from a comma-separated list.
+    /// Creates a default config from comma-separated bootstrap addresses.
     pub fn new(bootstrap: &str) -> Self {
         let addresses = bootstrap.split(',').map(str::trim).filter(|a| !a.is_empty());
         Self {
@@ -55,13 +56,13 @@ impl ClientConfig {
         }
     }
 
-    /// The same with another client id.
+    /// Sets the client id.
     pub fn with_client_id(mut self, client_id: impl Into<String>) -> Self {
         self.client_id = client_id.into();
         self
     }
 
-    /// Whether the addresses can be used at all, for a clear error before anything is tried.
+    /// Validates the bootstrap addresses without connecting.
     pub fn validate(&self) -> Result<(), ConfigError> {
         if self.bootstrap.is_empty() {
             return Err(ConfigError::NoAddress);
@@ -87,7 +88,7 @@ impl ClientConfig {
         Duration::from_millis(self.metadata_max_age_ms.into())
     }
 
-    /// Pause before try `attempt` (0 = the first repetition): doubling, ±20 %.
+    /// Returns the exponential backoff for retry `attempt` (from 0), with ±20% jitter.
     pub(crate) fn backoff(&self, attempt: u32) -> Duration {
         let max = self.retry_backoff_max_ms.max(self.retry_backoff_ms);
         let backoff = Backoff::from_millis(self.retry_backoff_ms.into(), max.into());

@@ -6,27 +6,27 @@ use protocol::ErrorCode;
 
 use crate::CallError;
 
-/// An error code that a broker answered with.
+/// An error returned by a broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ApiError {
     /// Kafka's code.
     pub code: ErrorCode,
-    /// What the broker said beyond the code.
+    /// The broker's error message.
     pub message: Option<String>,
 }
 
 impl ApiError {
-    /// An error with Kafka's own sentence for the code.
+    /// Creates an error with Kafka's default message for `code`.
     pub fn new(code: ErrorCode) -> Self {
         Self { code, message: None }
     }
 
-    /// `Ok` for code 0, else the error.
+    /// Converts a non-zero code to an error.
     pub(crate) fn check(code: i16) -> Result<(), Self> {
         ErrorCode(code).ok().map_err(Self::new)
     }
 
-    /// The same with the name of the resource, if `code` says that a right on it is missing.
+    /// Adds the resource name if the error is the authorization failure `code`.
     pub(crate) fn naming(self, code: ErrorCode, name: &str) -> Self {
         let kind = match code {
             _ if code != self.code => return self,
@@ -37,12 +37,12 @@ impl ApiError {
         Self { code, message: Some(format!("not authorized to access the {kind} {name}")) }
     }
 
-    /// As [`Self::check`], for a part of an answer that is about one topic.
+    /// Like [`Self::check`], for a topic-level error code.
     pub(crate) fn check_topic(code: i16, topic: &str) -> Result<(), Self> {
         Self::check(code).map_err(|e| e.naming(ErrorCode::TOPIC_AUTHORIZATION_FAILED, topic))
     }
 
-    /// `Ok` for code 0, else the error with the broker's words.
+    /// Converts a non-zero code to an error with the broker's message.
     pub(crate) fn check_with(code: i16, message: Option<&protocol::Str>) -> Result<(), Self> {
         let message = message.filter(|m| !m.is_empty()).map(ToString::to_string);
         ErrorCode(code).ok().map_err(|code| Self { code, message })
@@ -60,16 +60,16 @@ impl fmt::Display for ApiError {
 
 impl std::error::Error for ApiError {}
 
-/// Why an operation failed, after what could be tried again was tried again.
+/// Error of a client operation, after any retries.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum ClientError {
-    /// The configuration cannot work.
+    /// The configuration is invalid.
     #[error(transparent)]
     Config(#[from] crate::ConfigError),
     /// A connection failed.
     #[error(transparent)]
     Call(#[from] CallError),
-    /// A broker refused.
+    /// A broker returned an error.
     #[error(transparent)]
     Api(#[from] ApiError),
     /// No broker of the cluster could be reached.
@@ -86,13 +86,13 @@ pub enum ClientError {
     /// The partition has no leader now, or does not exist.
     #[error("{0} has no leader")]
     NoLeader(crate::TopicPartition),
-    /// The answer lacks what was asked for.
+    /// The response lacks a requested item.
     #[error("the broker's response lacks {0}")]
     Incomplete(&'static str),
 }
 
 impl ClientError {
-    /// Whether trying again later may help.
+    /// Returns whether a retry may succeed.
     pub fn is_retriable(&self) -> bool {
         match self {
             Self::Config(_) => false,
@@ -104,7 +104,7 @@ impl ClientError {
         }
     }
 
-    /// Whether a login or a certificate was refused, by either side.
+    /// Returns whether either side rejected credentials or a certificate.
     pub fn is_authentication(&self) -> bool {
         match self {
             Self::Call(error) => error.is_authentication(),
@@ -113,7 +113,7 @@ impl ClientError {
         }
     }
 
-    /// The broker's code, when a broker refused.
+    /// Returns the broker's error code, if any.
     pub fn code(&self) -> Option<ErrorCode> {
         match self {
             Self::Api(e) => Some(e.code),

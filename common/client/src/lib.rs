@@ -1,30 +1,30 @@
-//! A Kafka client: producer, consumer with groups, admin. Everything in the project that speaks to a broker uses it.
+//! The Kafka client used throughout the project: producer, consumer and admin.
 //!
-//! It knows the protocol and sockets; it must not know Connect, Streams, Kubernetes, or what records mean.
+//! It must not depend on Connect, Streams, Kubernetes or record formats.
 //!
-//! * [`Client`]: connections and metadata, shared by all that is made from it. Lazy: it connects when used, and
-//!   reconnects by itself.
+//! * [`Client`]: shared connections and metadata. Connects lazily and reconnects automatically.
 //! * [`Producer`]: batches records per partition and writes them idempotently.
-//! * [`TransactionalProducer`]: the same in transactions, with the offsets of what the records were made of.
+//! * [`TransactionalProducer`]: writes records and consumed offsets in transactions.
 //! * [`Consumer`]: fetches assigned partitions, alone or in a group.
-//! * [`GroupMember`]: membership of a classic group with a protocol of the caller's; the consumer is one user.
+//! * [`GroupMember`]: classic group membership with a custom protocol, also used by the consumer.
 //! * [`Admin`]: topics, configs, offsets, groups.
-//! * [`ClientSecurity`]: TLS and the login, from Kafka's keys; [`properties`] reads the files that hold them.
-//! * [`secret`]: which values of a configuration nobody may show.
+//! * [`ClientSecurity`]: TLS and authentication from Kafka's config keys, read with [`properties`].
+//! * [`secret`]: identifies config values that must be redacted.
 //!
-//! Inside: `connection` (one task a connection: pipelining, correlation, limits, timeouts) ← `cluster` (which
-//! connection to use: metadata, leaders, coordinators, retries) ← the four above.
+//! These build on `cluster` (metadata, routing, retries), which builds on `connection` (one task
+//! per connection: pipelining, correlation, limits, timeouts).
 //!
 //! Invariants:
 //!
-//! * Every wait ends: by a result, by a timeout from the configuration, or because the client was closed.
-//! * An idempotent producer writes a record once or reports that it cannot tell; records of a partition that are
-//!   written are in the order of their `send` calls.
-//! * Every queue has a limit: the producer's in bytes, a connection's in requests, the consumer's in bytes.
+//! * Every wait ends with a result, a configured timeout or the client closing.
+//! * An idempotent producer writes a record once or reports an unknown outcome. Records in a
+//!   partition follow the order of their `send` calls.
+//! * Every queue has a limit: the producer's in bytes, a connection's in requests, the consumer's
+//!   in bytes.
 //!
 //! # Reading, writing and committing in one transaction
 //!
-//! Each record is copied exactly once, also when the program is killed and started again:
+//! This example copies each record exactly once, even across crashes:
 //!
 //! ```no_run
 #![doc = include_str!("../tests/it/copy.rs")]
@@ -69,6 +69,6 @@ pub use transport::{ClientSecurity, Properties, SecurityProtocol, SettingsError}
 
 /// Future type of the traits that callers implement.
 pub use futures_util::future::BoxFuture;
-/// Kinds of compression a producer can use.
+/// A topic name and partition index.
 pub use protocol::TopicPartition;
 pub use protocol::records::Compression;

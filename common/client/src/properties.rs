@@ -1,15 +1,15 @@
-//! Java's `.properties` files, as java.util.Properties reads them: `key=value`, `key: value` or `key value`, comments with
-//! `#` or `!`, a backslash joins lines, `\uXXXX` escapes.
+//! Java's `.properties` files, as java.util.Properties reads them: `key=value`, `key: value` or
+//! `key value`, comments with `#` or `!`, a backslash joins lines, `\uXXXX` escapes.
 
 use transport::Properties;
 
-/// What stands before a key, around its separator, and nowhere else without a meaning.
+/// Whitespace ignored before a key and around its separator.
 const BLANKS: [char; 3] = [' ', '\t', '\u{c}'];
-/// How files begin that Windows' editors save as "Unicode".
+/// Byte order marks of files that Windows editors save as "Unicode".
 const UTF_16: [&[u8]; 2] = [&[0xff, 0xfe], &[0xfe, 0xff]];
 const BOM: &[u8] = "\u{feff}".as_bytes();
 
-/// Why Java would refuse a file. No line is quoted: it may hold a password.
+/// Error parsing a properties file. It never quotes a line, which may contain a password.
 #[derive(Debug, thiserror::Error)]
 pub enum PropertiesError {
     #[error("it is saved as UTF-16; save it as UTF-8")]
@@ -21,7 +21,7 @@ pub enum PropertiesError {
 /// A key and its value.
 #[non_exhaustive]
 pub struct Entry {
-    /// The line in which the key is, from 1.
+    /// One-based line number of the key.
     pub line: usize,
     pub key: String,
     pub value: String,
@@ -33,10 +33,10 @@ impl std::fmt::Debug for Entry {
     }
 }
 
-/// Reads a file's content. Of a key that is there twice, the last value counts.
+/// Parses a properties file. The last value of a duplicate key wins.
 ///
 /// # Errors
-/// When Java would refuse the file.
+/// If Java would reject the file.
 pub fn parse(content: Vec<u8>) -> Result<Properties, PropertiesError> {
     Ok(entries(content)?.into_iter().map(|entry| (entry.key, entry.value)).collect())
 }
@@ -50,7 +50,7 @@ pub fn entries(content: Vec<u8>) -> Result<Vec<Entry>, PropertiesError> {
     logical_lines(&decode(content)?).into_iter().map(entry).collect()
 }
 
-/// Reads UTF-8, with or without a byte order mark. What is no UTF-8 is Latin-1, for which Java takes all of these files.
+/// Decodes UTF-8 with an optional byte order mark, falling back to Java's Latin-1.
 pub fn decode(mut content: Vec<u8>) -> Result<String, PropertiesError> {
     if UTF_16.iter().any(|mark| content.starts_with(mark)) {
         return Err(PropertiesError::Utf16);
@@ -64,7 +64,7 @@ pub fn decode(mut content: Vec<u8>) -> Result<String, PropertiesError> {
     Ok(text.trim_start_matches('\u{feff}').to_owned())
 }
 
-/// The lines with their continuations, each with the number of its first line.
+/// Joins continuation lines. Returns each with its first line number.
 fn logical_lines(text: &str) -> Vec<(usize, String)> {
     let mut lines = Vec::new();
     let mut open: Option<(usize, String)> = None;
@@ -129,7 +129,7 @@ fn pair(line: &str) -> Option<(String, String)> {
     Some((unescape(&line[..end])?, unescape(rest)?))
 }
 
-/// `None` for a `\u` without its digits. Two of them may be one character, as in Java.
+/// Decodes escapes, including surrogate pairs. Returns `None` for a malformed `\u`.
 fn unescape(text: &str) -> Option<String> {
     let mut units = Vec::with_capacity(text.len());
     let mut chars = text.chars();

@@ -1,10 +1,10 @@
-//! Secrets in configurations, so that whoever shows one hides them: known by the names of their keys, and by their place in URLs.
+//! Detects secrets to redact in configs, by key name and within URLs.
 
-/// What is shown in the place of a secret (Kafka's `Password.HIDDEN`).
+/// Placeholder for a secret (Kafka's `Password.HIDDEN`).
 pub const HIDDEN: &str = "[hidden]";
 
-/// The ends of names that hold secrets, without the dots, dashes and underscores between their words and without an `s` at the end:
-/// `producer.override.sasl.jaas.config`, `aws.secret.access.key`, `db_passwd`.
+/// Suffixes of secret keys, ignoring dots, dashes, underscores and a plural `s`. They match, for
+/// example, `producer.override.sasl.jaas.config`, `aws.secret.access.key` and `db_passwd`.
 const ENDINGS: [&str; 19] = [
     "password",
     "passwd",
@@ -27,7 +27,7 @@ const ENDINGS: [&str; 19] = [
     "connectionstring",
 ];
 
-/// Whether a key holds a secret, as far as its name says.
+/// Returns whether the key name indicates a secret.
 pub fn is_secret_key(name: &str) -> bool {
     let words: String = name.chars().filter(char::is_ascii_alphanumeric).collect();
     let words = words.to_ascii_lowercase();
@@ -35,7 +35,8 @@ pub fn is_secret_key(name: &str) -> bool {
     ENDINGS.iter().any(|ending| singular.ends_with(ending))
 }
 
-/// The passwords in a URL: `https://me:PASSWORD@host`, `jdbc:x://host/db?user=me&password=PASSWORD`.
+/// Returns the passwords in a URL: `https://me:PASSWORD@host`,
+/// `jdbc:x://host/db?user=me&password=PASSWORD`.
 pub fn passwords_in(value: &str) -> Vec<&str> {
     let in_authority = value.split("://").skip(1).filter_map(|rest| {
         let authority = rest.split(['/', '?', '#', ',', ' ']).next().unwrap_or_default();
@@ -49,12 +50,13 @@ pub fn passwords_in(value: &str) -> Vec<&str> {
     passwords.filter(|password| !password.is_empty()).collect()
 }
 
-/// Whether a value is no secret itself, but says where one is: `${env:NAME}`.
+/// Returns whether `value` is a reference to a secret, such as `${env:NAME}`.
 pub fn is_reference(value: &str) -> bool {
     value.starts_with("${") && value.ends_with('}')
 }
 
-/// What is secret in the value of a key: all of it, the passwords in it, or nothing. A reference (`${env:NAME}`) is no secret.
+/// Returns the parts of `value` to redact: all of it, embedded passwords or none. A reference
+/// (`${env:NAME}`) is not secret.
 pub fn secrets_of<'a>(key: &str, value: &'a str) -> Vec<&'a str> {
     if is_reference(value) || value.is_empty() {
         Vec::new()
@@ -70,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn secrets_are_known_by_their_names() {
+    fn detects_secrets_by_key_name() {
         for key in [
             "api.key",
             "aws.secret.access.key",
@@ -113,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reference_is_no_secret() {
+    fn references_are_not_secrets() {
         assert_eq!(secrets_of("db.password", "s3cret"), ["s3cret"]);
         assert!(secrets_of("db.password", "${env:PASSWORD}").is_empty());
         assert!(secrets_of("db.password", "").is_empty());

@@ -2,14 +2,15 @@
 
 use std::hash::Hash;
 
-/// Milliseconds since 1970 by the wall clock.
+/// Returns wall-clock milliseconds since the Unix epoch.
 pub(crate) fn now_ms() -> i64 {
     std::time::SystemTime::now()
         .duration_since(std::time::UNIX_EPOCH)
         .map_or(0, |d| i64::try_from(d.as_millis()).unwrap_or(i64::MAX))
 }
 
-/// Groups items by topic (its name, or name and id), keeping the order of first appearance, as most requests want them.
+/// Groups items by topic (its name, or name and id), keeping the order of first appearance, as most
+/// requests want them.
 pub(crate) fn by_topic<K: Clone + Eq + Hash, T>(
     items: impl IntoIterator<Item = (K, T)>,
 ) -> Vec<(K, Vec<T>)> {

@@ -1,4 +1,4 @@
-//! A request's body, which has to come in time.
+//! Request bodies with a deadline.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,12 +11,11 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::state::State;
 
-/// The client began to send a body and did not go on.
 #[derive(Debug, thiserror::Error)]
 #[error("the request's body did not arrive within {0:?}")]
 struct BodyTimeout(Duration);
 
-/// When a request's body must be complete. Every request has it among its extensions.
+/// Deadline for a request's body, available in every request's extensions.
 #[derive(Clone, Debug)]
 pub struct BodyDeadline {
     end: Arc<Mutex<Instant>>,
@@ -28,13 +27,13 @@ impl BodyDeadline {
         BodyDeadline { end: Arc::new(Mutex::new(Instant::now() + timeout)), timeout }
     }
 
-    /// Gives the client the whole time again: for a body that is a stream of messages, after each of them.
+    /// Restarts the timeout. Call after each message of a streaming body.
     pub fn renew(&self) {
         *self.end.lock() = Instant::now() + self.timeout;
     }
 }
 
-/// `body`, which fails when it is not complete at its `deadline`. The connection's `state` says while it is waited for.
+/// Wraps `body` so that it fails at `deadline`. Marks `state` as waiting during reads.
 pub(crate) fn in_time(body: Incoming, deadline: BodyDeadline, state: State) -> Body {
     if body.is_end_stream() {
         return Body::empty();

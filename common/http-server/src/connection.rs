@@ -1,4 +1,4 @@
-//! One connection: requests, one after another.
+//! Serves the requests of one connection sequentially.
 
 use std::convert::Infallible;
 use std::pin::pin;
@@ -19,7 +19,7 @@ use crate::state::State;
 use crate::stream::Stream;
 use crate::tls::Caller;
 
-/// Answers the requests of `stream` until the client or `shutdown` ends it.
+/// Serves `stream` until the client disconnects or `shutdown` fires.
 pub(crate) async fn serve(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     caller: Option<Caller>,

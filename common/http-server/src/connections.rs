@@ -1,4 +1,4 @@
-//! Which connections a port has, and which one is closed to make room.
+//! Tracks a port's connections and evicts one at the limit.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -8,18 +8,17 @@ use tokio::task::{AbortHandle, JoinSet};
 
 use crate::state::State;
 
-/// The open connections of a port.
 #[derive(Default)]
 pub(crate) struct Connections {
     tasks: JoinSet<()>,
     /// The oldest first.
     open: VecDeque<(AbortHandle, State)>,
-    /// One of them has begun to wait for its client.
+    /// Notified when a connection starts waiting for its client.
     waits: Arc<Notify>,
 }
 
 impl Connections {
-    /// Returns when there are fewer than `limit`.
+    /// Waits until fewer than `limit` connections are open.
     pub(crate) async fn make_room(&mut self, limit: usize) {
         loop {
             while self.tasks.try_join_next().is_some() {}
@@ -38,7 +37,7 @@ impl Connections {
         }
     }
 
-    /// Closes the oldest connection that waits for its client. False when all have a request to answer.
+    /// Closes the oldest connection waiting for its client. Returns `false` if all are busy.
     fn close_oldest(&mut self) -> bool {
         let oldest = self.open.iter().position(|(_, state)| state.may_close());
         let Some((task, _)) = oldest.and_then(|oldest| self.open.remove(oldest)) else {
@@ -57,7 +56,7 @@ impl Connections {
         self.open.push_back((task, state));
     }
 
-    /// Waits for the requests that are being handled; what else is open is closed.
+    /// Waits for requests in progress and closes the other connections.
     pub(crate) async fn end(mut self) {
         loop {
             while self.close_oldest() {}

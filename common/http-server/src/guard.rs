@@ -1,48 +1,46 @@
-//! Keeps web pages from using an API that their visitor can reach.
+//! Protection against cross-site requests from browsers.
 //!
-//! * A page of another origin may change nothing, unless its origin is allowed.
-//! * A page may give the server's address a name of its own (DNS rebinding). A server that listens to its own machine alone
-//!   therefore answers only to names of that machine and its advertised one; others look at the name only when a browser
-//!   says that a page sends the request, since a proxy may serve them under any name.
+//! * Cross-origin requests cannot make changes unless their origin is allowed.
+//! * To prevent DNS rebinding, a loopback server accepts only local host names and its advertised
+//!   one. Other servers check the host only for browser requests, since a proxy may use any name.
 
 use std::net::{IpAddr, SocketAddr};
 
 use axum::http::{HeaderMap, HeaderValue, Method, header};
 
-/// Ends of names that nobody can register.
+/// Domain suffixes that cannot be publicly registered.
 const PRIVATE: [&str; 5] = ["localhost", "local", "internal", "svc", "test"];
 
-/// Which requests an API answers.
+/// Host and origin policy of an API.
 #[derive(Clone, Debug)]
 pub struct Guard {
     /// Only this machine can reach the server.
     is_local: bool,
-    /// The host under which others reach it.
     advertised: Option<String>,
     /// Origins whose pages may use the API; `*` stands for all.
     origins: Vec<String>,
-    /// The methods that they may use.
+    /// Methods allowed for those origins.
     methods: Vec<String>,
 }
 
-/// Why a request is answered with 403.
+/// Reason for a 403 response.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Forbidden {
-    /// A stranger could own the name in `Host`.
+    /// The name in `Host` could be controlled by an attacker.
     #[error(
         "this server does not answer to the host name {0}; advertise a URL with it, or use the address"
     )]
     Host(String),
-    /// A page of this origin, which is not allowed, wants to change something.
+    /// A disallowed origin sent a mutating request.
     #[error("changes from pages of {0} are not allowed")]
     Change(String),
-    /// A page of this origin, which is allowed, uses a method that is not.
+    /// An allowed origin used a disallowed method.
     #[error("this method is not allowed for pages of {0}")]
     Method(String),
 }
 
 impl Guard {
-    /// For a server that listens on `listen`, and that others reach at the URL `advertised`.
+    /// Creates a guard for a server bound to `listen` and reachable at the URL `advertised`.
     pub fn new(listen: SocketAddr, advertised: Option<&str>) -> Guard {
         let authority = advertised.map(|url| url.split_once("://").map_or(url, |(_, rest)| rest));
         let authority = authority.and_then(|rest| rest.split('/').next());
@@ -89,12 +87,12 @@ impl Guard {
         }
     }
 
-    /// Whether pages of this origin may use the API.
+    /// Returns whether `origin` may use the API.
     pub fn allows(&self, origin: &str) -> bool {
         self.origins.iter().any(|allowed| allowed == "*" || allowed == origin)
     }
 
-    /// Whether a host is an address, or a name that no stranger can have.
+    /// Returns whether `host` is an IP address or a trusted name.
     fn is_known(&self, host: &str) -> bool {
         let name = host.to_ascii_lowercase();
         let last = name.rsplit('.').next().unwrap_or_default();
@@ -105,7 +103,7 @@ impl Guard {
     }
 }
 
-/// The host of `host:port`, without the brackets of an IPv6 address.
+/// Returns the host of `host:port`, without IPv6 brackets.
 fn host(authority: &str) -> &str {
     match authority.strip_prefix('[') {
         Some(rest) => rest.split(']').next().unwrap_or(rest),

@@ -1,18 +1,18 @@
-//! Serves HTTP on a port with limits: on connections, and on the time that a client may take to send its request.
+//! An HTTP server with connection limits and request timeouts.
 //!
-//! A process serves Kafka, REST and probes from one table of open files. Without limits, clients that connect and send half a
-//! request take all of it.
+//! Kafka, REST and probes share the process's file descriptors. Without limits, clients that send
+//! partial requests could exhaust them.
 //!
-//! [`Guard`] decides which requests of web pages an API answers. [`Https`] serves a port with TLS, and [`login`] says who sent a request.
+//! [`Guard`] filters browser requests, [`Https`] adds TLS, and [`login`] authenticates requests.
 //!
-//! It must not know what the routes do.
+//! This crate must not depend on the routes.
 //!
 //! Invariants:
 //!
 //! * No more than [`Limits::connections`] are open (and one more that was just accepted).
-//! * A connection whose whole request has come and is not answered yet is never closed for another one; any other connection
-//!   may be, the oldest first. So a port that is full of half-sent requests still answers probes.
-//! * A password or token that came without TLS is not looked at.
+//! * A connection with a complete, unanswered request is never evicted. Others may be, oldest
+//!   first, so partial requests cannot block probes.
+//! * Passwords and tokens sent without TLS are never inspected.
 
 mod body;
 mod connection;
@@ -35,12 +35,12 @@ pub use port::{serve, serve_secured};
 pub use receipt::is_written;
 pub use tls::Https;
 
-/// What the clients of a port may take.
+/// Resource limits of a port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Connections that are open at once.
+    /// Maximum concurrent connections.
     pub connections: usize,
-    /// How long a client may take to send the header of a request, and then its body, and to take the next part of the answer.
-    /// A connection on which no further request comes is closed after the same time.
+    /// Timeout for each of sending the headers, sending the body and reading the next part of the
+    /// response. Also the idle timeout.
     pub request_timeout: Duration,
 }

@@ -1,4 +1,4 @@
-//! Accepts connections, and makes room for them.
+//! The accept loop, which enforces the connection limit.
 
 use std::future::{Future, ready};
 use std::io;
@@ -16,10 +16,10 @@ use crate::connection;
 use crate::connections::Connections;
 use crate::tls::Caller;
 
-/// Pause after an accept that failed for want of descriptors or memory: trying at once again would only burn CPU.
+/// Backoff after an accept runs out of descriptors or memory, to avoid a busy loop.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// Serves `router` on `listener` until `shutdown`; then it returns when the requests that are being handled are answered.
+/// Serves `router` on `listener` until `shutdown`, then waits for requests in progress.
 pub async fn serve(
     listener: TcpListener,
     router: Router,
@@ -29,8 +29,8 @@ pub async fn serve(
     serve_secured(listener, |stream| ready(Ok(stream)), router, limits, shutdown).await;
 }
 
-/// As [`serve`], over what `handshake` makes of each connection, such as TLS. A handshake may take as long as a request's
-/// header, and its connection counts.
+/// Like [`serve`], but runs `handshake` (such as TLS) on each connection. Handshakes are subject to
+/// the header timeout and the connection limit.
 pub async fn serve_secured<S, H>(
     listener: TcpListener,
     handshake: impl Fn(TcpStream) -> H,
@@ -45,7 +45,7 @@ pub async fn serve_secured<S, H>(
     accept_all(listener, handshake, router, limits, shutdown).await;
 }
 
-/// As [`serve_secured`]. The requests of a connection carry the [`Caller`] that its handshake names.
+/// Like [`serve_secured`], and attaches the handshake's [`Caller`] to each request.
 pub(crate) async fn accept_all<S, H>(
     listener: TcpListener,
     handshake: impl Fn(TcpStream) -> H,
@@ -69,7 +69,7 @@ pub(crate) async fn accept_all<S, H>(
         if shutdown.run_until_cancelled(connections.make_room(limits.connections)).await.is_none() {
             break;
         }
-        // The parts of a streamed answer must not wait for acknowledgements. Without it they are only slower.
+        // Streamed responses must not wait for ACKs. A failure here only adds latency.
         let _ = stream.set_nodelay(true);
         let secured = timeout(limits.request_timeout, handshake(stream));
         let (router, shutdown) = (router.clone(), shutdown.clone());

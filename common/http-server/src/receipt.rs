@@ -9,8 +9,8 @@ use tokio::sync::mpsc;
 #[derive(Clone, Debug)]
 struct Receipt(mpsc::Sender<()>);
 
-/// Ends with true when all of `response` is written to the socket, and with false when it or its connection is dropped before. Its
-/// body must be complete, and not a stream.
+/// Resolves to `true` once `response` is fully written, or `false` if it or its connection is
+/// dropped first. The body must not be a stream.
 pub fn is_written(response: &mut Response) -> impl Future<Output = bool> + Send + use<> {
     let (sender, mut receiver) = mpsc::channel(1);
     response.extensions_mut().insert(Receipt(sender));
@@ -28,7 +28,7 @@ impl Unwritten {
 
     pub(crate) fn flushed(&self) {
         if let Some(Receipt(sender)) = self.0.lock().take() {
-            // Nobody may wait for it any more.
+            // The receiver may have been dropped.
             let _ = sender.try_send(());
         }
     }

@@ -1,17 +1,17 @@
-//! Which connections may be closed to make room for another one.
+//! Connection state, which determines eligibility for eviction.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
 
 use tokio::sync::Notify;
 
-/// It waits for a request, or for the rest of one.
+/// Waiting for all or part of a request.
 const WAITING: u8 = 0;
 const HANDLING: u8 = 1;
-/// The answer is known, and not all of it is written.
+/// Writing a response.
 const ANSWERING: u8 = 2;
 
-/// What a connection is doing.
+/// Current activity of a connection.
 #[derive(Clone, Debug)]
 pub(crate) struct State {
     now: Arc<AtomicU8>,
@@ -24,24 +24,24 @@ impl State {
         State { now: Arc::new(AtomicU8::new(WAITING)), waits }
     }
 
-    /// Whether closing the connection takes an answer from nobody who has sent a whole request.
+    /// Returns whether closing the connection would leave no complete request unanswered.
     pub(crate) fn may_close(&self) -> bool {
         self.now.load(Ordering::Relaxed) == WAITING
     }
 
-    /// A request is handled until the guard goes; then its answer is written.
+    /// Marks the connection as handling a request until the guard is dropped.
     pub(crate) fn handling(&self) -> Guard {
         self.set(HANDLING);
         Guard { state: self.clone(), next: ANSWERING }
     }
 
-    /// The rest of the request is waited for until the guard goes.
+    /// Marks the connection as waiting for the body until the guard is dropped.
     pub(crate) fn receiving(&self) -> Guard {
         self.set(WAITING);
         Guard { state: self.clone(), next: HANDLING }
     }
 
-    /// Everything that was to be written is written.
+    /// Records that all output has been written.
     pub(crate) fn flushed(&self) {
         let relaxed = Ordering::Relaxed;
         if self.now.compare_exchange(ANSWERING, WAITING, relaxed, relaxed).is_ok() {
@@ -57,7 +57,7 @@ impl State {
     }
 }
 
-/// Ends what a connection is doing.
+/// Ends the current activity on drop.
 #[derive(Debug)]
 pub(crate) struct Guard {
     state: State,

@@ -1,4 +1,4 @@
-//! A connection's bytes: it notes when an answer is written, and ends when the client takes nothing of it.
+//! A stream wrapper that detects completed responses and times out stalled writes.
 
 use std::future::Future;
 use std::io;
@@ -12,13 +12,12 @@ use tokio::time::{Sleep, sleep};
 use crate::receipt::Unwritten;
 use crate::state::State;
 
-/// The stream of a connection in a [`State`].
 pub(crate) struct Stream<S> {
     stream: S,
     state: State,
     pub(crate) unwritten: Unwritten,
     write_timeout: Duration,
-    /// Ends a write that has begun and does not go on.
+    /// Deadline of a stalled write.
     deadline: Option<Pin<Box<Sleep>>>,
 }
 
@@ -27,7 +26,7 @@ impl<S: AsyncWrite + Unpin> Stream<S> {
         Stream { stream, state, unwritten: Unwritten::default(), write_timeout, deadline: None }
     }
 
-    /// What a write came to, unless the client has taken nothing for too long.
+    /// Returns a write's result, or a timeout if the client has stopped reading.
     fn in_time<T>(
         &mut self,
         cx: &mut Context<'_>,

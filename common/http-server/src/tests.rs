@@ -1,4 +1,4 @@
-//! Real sockets: clients that send half of what they should, beside one that sends all of it.
+//! Tests of slow and well-behaved clients over real sockets.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
@@ -11,7 +11,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::{Limits, serve, serve_secured};
 
-/// More than a socket takes at once.
+/// Larger than the socket buffer.
 static LARGE: [u8; 16 << 20] = [b'x'; 16 << 20];
 /// Longer than any test takes.
 const NEVER: Duration = Duration::from_secs(3_600);
@@ -38,7 +38,7 @@ async fn send(address: SocketAddr, text: &str) -> TcpStream {
     stream
 }
 
-/// All that the server sends until it closes the connection, however it does that.
+/// Reads until the server closes or resets the connection.
 async fn rest(mut stream: TcpStream) -> String {
     let mut answer = Vec::new();
     stream.read_to_end(&mut answer).await.ok();
@@ -65,7 +65,7 @@ async fn a_port_full_of_half_sent_requests_answers_the_next_one() {
 }
 
 #[tokio::test]
-async fn a_handshake_that_does_not_end_keeps_nobody_away() {
+async fn stalled_handshake_does_not_block_other_clients() {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let address = listener.local_addr().unwrap();
     let handshake = |mut stream: TcpStream| async move {
@@ -85,14 +85,14 @@ async fn a_handshake_that_does_not_end_keeps_nobody_away() {
 }
 
 #[tokio::test]
-async fn a_connection_whose_request_is_answered_makes_room() {
+async fn evicts_idle_connection() {
     let (address, _running) = port(1, NEVER).await;
     let _kept = send(address, "GET / HTTP/1.1\r\nHost: x\r\n\r\n").await;
     is_served(address).await;
 }
 
 #[tokio::test]
-async fn an_answer_is_written_whole_before_its_connection_makes_room() {
+async fn finishes_response_before_eviction() {
     let (address, _running) = port(1, NEVER).await;
     let request = "GET /large HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
     let large = send(address, request).await;
@@ -104,7 +104,7 @@ async fn an_answer_is_written_whole_before_its_connection_makes_room() {
 }
 
 #[tokio::test]
-async fn a_client_that_takes_nothing_of_its_answer_makes_room() {
+async fn evicts_client_that_stops_reading() {
     let (address, _running) = port(1, Duration::from_millis(50)).await;
     let large = send(address, "GET /large HTTP/1.1\r\nHost: x\r\n\r\n").await;
     large.readable().await.unwrap();
@@ -112,7 +112,7 @@ async fn a_client_that_takes_nothing_of_its_answer_makes_room() {
 }
 
 #[tokio::test]
-async fn half_sent_requests_do_not_hold_up_the_end() {
+async fn partial_requests_do_not_block_shutdown() {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let address = listener.local_addr().unwrap();
     let shutdown = CancellationToken::new();
@@ -126,7 +126,7 @@ async fn half_sent_requests_do_not_hold_up_the_end() {
 }
 
 #[tokio::test]
-async fn a_request_that_does_not_arrive_ends() {
+async fn incomplete_request_times_out() {
     let (address, _running) = port(10, Duration::from_millis(50)).await;
     assert_eq!(rest(send(address, HALF_A_HEADER).await).await, "");
     let answer = rest(send(address, HALF_A_BODY).await).await;
@@ -137,7 +137,7 @@ async fn a_request_that_does_not_arrive_ends() {
 }
 
 #[tokio::test]
-async fn a_request_that_is_handled_is_not_closed_for_another() {
+async fn does_not_evict_request_in_progress() {
     let (address, _running) = port(2, NEVER).await;
     let mut slow = send(address, "GET /slow HTTP/1.1\r\nHost: x\r\n\r\n").await;
     for _ in 0..5 {

@@ -1,4 +1,4 @@
-//! A port with TLS. It also takes plain connections, so that probes need no certificate.
+//! A TLS port that also accepts plaintext, so that probes need no certificate.
 
 use std::io;
 use std::net::IpAddr;
@@ -12,7 +12,7 @@ use transport::{Properties, SettingsError};
 
 use crate::{Limits, port};
 
-/// What a request's connection has shown of its client.
+/// Client identity established by the connection.
 #[derive(Clone, Debug)]
 pub(crate) struct Caller {
     pub(crate) address: IpAddr,
@@ -21,17 +21,18 @@ pub(crate) struct Caller {
     pub(crate) certificate: Option<Principal>,
 }
 
-/// The TLS of a port. It refuses no request: the routes that need a login ask [`crate::login::Logins`].
+/// TLS configuration of a port. It rejects no requests: routes authenticate with
+/// [`crate::login::Logins`].
 #[derive(Clone, Debug)]
 pub struct Https(Acceptor);
 
 impl Https {
-    /// From Kafka's `ssl.*` keys. With `takes_certificates` and a trust store, clients may log in by a certificate.
+    /// Reads Kafka's `ssl.*` keys. Client certificates need `takes_certificates` and a trust store.
     ///
     /// # Errors
     /// When the keys name no usable certificate.
     pub fn new(properties: &Properties, takes_certificates: bool) -> Result<Https, SettingsError> {
-        // Without a trust store, every certificate of a public authority would be a login.
+        // Without a trust store, any certificate from a public CA would authenticate.
         let has_trust = has_trust_store(properties)?;
         let client_auth = if takes_certificates && has_trust { "requested" } else { "none" };
         let mut properties = properties.clone();
@@ -40,7 +41,7 @@ impl Https {
         Acceptor::new(&properties).map(Https)
     }
 
-    /// As [`crate::serve`], with TLS for the clients that begin with it.
+    /// Like [`crate::serve`], with TLS for clients that start a handshake.
     pub async fn serve(
         self,
         listener: TcpListener,

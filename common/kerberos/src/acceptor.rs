@@ -16,23 +16,24 @@ use crate::{KerberosError, Keytab, Name, Replays, SECOND};
 /// The flag of a postdated ticket that the KDC has not validated.
 const INVALID: u8 = 1;
 
-/// What a broker checks a client's first token with.
+/// Broker-side configuration for validating a client's initial token.
 #[derive(Debug, Clone, Copy)]
 pub struct Service<'a> {
     /// The broker's principal and keys.
     pub keytab: &'a Keytab,
     /// `sasl.kerberos.principal.to.local.rules`.
     pub names: &'a ShortNames,
-    /// By how much clocks may differ.
+    /// Maximum clock skew.
     pub skew: i64,
 }
 
-/// A token that is valid, unless it has come before.
+/// A valid token that has yet to pass the replay check.
 #[derive(Debug)]
 pub struct Accepted {
     client: Name,
     user: String,
-    /// The encrypted authenticator, its time, and a time before the oldest that any thread accepts now.
+    /// The encrypted authenticator, its time, and a lower bound of the times that any thread
+    /// accepts.
     seen: (Vec<u8>, i64, i64),
     /// The AP-REP, if the client has asked for it.
     reply: Option<Vec<u8>>,
@@ -40,7 +41,7 @@ pub struct Accepted {
 }
 
 impl Service<'_> {
-    /// Takes a client's first token.
+    /// Validates a client's initial token.
     pub fn accept(&self, token: &[u8], now: i64) -> Result<Accepted, Refusal> {
         let unnamed = |error| refusal("", &error);
         let request = unframed(AP_REQ, token).map_err(unnamed)?;
@@ -112,7 +113,7 @@ impl Service<'_> {
 }
 
 impl Accepted {
-    /// Notes the token in `replays`, and answers it.
+    /// Records the token in `replays` and returns the response.
     pub fn answer(self, replays: &mut Replays) -> Result<Step, Refusal> {
         let (authenticator, made, oldest) = self.seen;
         let admitted = replays.admit(&self.client, &authenticator, made, oldest);
@@ -133,7 +134,7 @@ fn gss_flags(authenticator: Value<'_>) -> Result<u8, KerberosError> {
     }
 }
 
-/// The AP-REP, by which the broker shows that it could read the ticket.
+/// Builds the AP-REP, which proves that the broker decrypted the ticket.
 fn reply(session: &Key, made: i64, own: &Wrapping) -> Result<Vec<u8>, KerberosError> {
     let secret = [
         (0, time(made)?),

@@ -5,7 +5,7 @@ use crate::SECOND;
 const DEFAULT_SKEW_SECONDS: u32 = 300;
 const KDC_PORT: u16 = 88;
 
-/// The default realm, the tolerance for clocks, and the KDCs.
+/// The default realm, maximum clock skew and KDCs.
 #[derive(Debug, Default)]
 pub struct Conf {
     default_realm: Option<String>,
@@ -15,7 +15,7 @@ pub struct Conf {
 }
 
 impl Conf {
-    /// Reads a text whose `include` lines have been replaced by their files. Of two values the first counts.
+    /// Parses a config with its `include` lines already expanded. The first value of a key wins.
     pub fn parse(text: &str) -> Self {
         let (mut conf, mut section, mut blocks) = (Self::default(), "", Vec::new());
         for line in text.lines().map(str::trim).filter(|line| !line.starts_with(['#', ';'])) {
@@ -65,7 +65,7 @@ impl Conf {
         i64::from(self.skew_seconds.unwrap_or(DEFAULT_SKEW_SECONDS)) * SECOND
     }
 
-    /// `host:port` of each KDC of a realm.
+    /// Returns the `host:port` of each KDC of `realm`.
     pub fn kdcs(&self, realm: &str) -> Vec<String> {
         self.kdcs.iter().filter(|(of, _)| of == realm).map(|(_, at)| at.clone()).collect()
     }
@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_value_counts_and_blocks_keep_theirs() {
+    fn first_value_wins_and_blocks_are_scoped() {
         let conf = Conf::parse(
             "[libdefaults]\n# default_realm = NO\nB = {\n clockskew = 1\n}\n default_realm = A\ndefault_realm = B\nclockskew = 60
              [realms]\nA = {\n kdc = one\n names = {\n kdc = no\n }\n kdc = [::1]\n kdc = two:750\n}\nB =\n{\n kdc = three\n}",

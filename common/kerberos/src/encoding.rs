@@ -1,4 +1,4 @@
-//! The DER of Kerberos: sequences of numbered fields. Reading borrows from the input and never recurses.
+//! DER encoding for Kerberos. Decoding borrows from the input and never recurses.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ pub(crate) struct Value<'a> {
 }
 
 impl<'a> Value<'a> {
-    /// The value with which these bytes begin.
+    /// Parses the first value in `bytes`.
     pub(crate) fn first(bytes: &'a [u8]) -> Result<Self, KerberosError> {
         let mut reader = SliceReader::new(bytes).map_err(|_| MALFORMED)?;
         let content = AnyRef::decode(&mut reader).map_err(|_| MALFORMED)?.value();
@@ -34,17 +34,17 @@ impl<'a> Value<'a> {
         Ok(Self { whole: bytes.get(..length).ok_or(MALFORMED)?, content })
     }
 
-    /// The content, if the value has this tag.
+    /// Returns the content if the value has `tag`.
     pub(crate) fn content(self, tag: u8) -> Result<&'a [u8], KerberosError> {
         if self.whole.first() == Some(&tag) { Ok(self.content) } else { Err(MALFORMED) }
     }
 
-    /// The sequence of a message with this number.
+    /// Returns the sequence inside a message of type `number`.
     pub(crate) fn message(self, number: u8) -> Result<Self, KerberosError> {
         Self::first(self.content(APPLICATION | number)?)
     }
 
-    /// The values of a sequence, which has at most 16.
+    /// Returns the items of a sequence, which may have at most 16.
     pub(crate) fn items(self) -> Result<Vec<Self>, KerberosError> {
         let (mut rest, mut items) = (self.content(SEQUENCE)?, Vec::new());
         while !rest.is_empty() && items.len() < 16 {
@@ -82,7 +82,7 @@ impl<'a> Value<'a> {
         str::from_utf8(self.content(TEXT)?).map_err(|_| MALFORMED)
     }
 
-    /// The first eight flags; the first is the highest bit.
+    /// Returns the first eight flags, most significant bit first.
     pub(crate) fn flags(self) -> Result<u8, KerberosError> {
         Ok(self.content(BITS)?.get(1).copied().unwrap_or(0))
     }
@@ -131,7 +131,7 @@ pub(crate) fn flags(first: u8) -> Vec<u8> {
     tagged(BITS, &[0, first, 0, 0, 0])
 }
 
-/// The whole seconds of a time.
+/// Encodes a time, truncated to seconds.
 pub(crate) fn time(micros: i64) -> Result<Vec<u8>, KerberosError> {
     let seconds = Duration::from_secs((micros / SECOND).unsigned_abs());
     let time = GeneralizedTime::from_unix_duration(seconds).and_then(|time| time.to_der());

@@ -1,13 +1,13 @@
 //! [`KerberosError`]: why a login or a request for a ticket has failed.
 
-/// No variant holds a key.
+/// A Kerberos error. No variant contains a key.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum KerberosError {
-    /// Bytes that do not have the form which Kerberos prescribes.
+    /// The input is malformed.
     #[error("malformed: {0}")]
     Malformed(&'static str),
-    /// A key of a type that has no cipher here.
+    /// The encryption type is not supported.
     #[error(
         "the encryption type {} ({}) is not supported: use aes256-cts-hmac-sha1-96 or aes128-cts-hmac-sha1-96",
         type_name(*.0), .0
@@ -27,19 +27,19 @@ pub enum KerberosError {
     /// A checksum is wrong.
     #[error("a message was encrypted with another key, or has been changed")]
     Integrity,
-    /// The service that a ticket names.
+    /// The ticket is for another service.
     #[error("the ticket is for another service, {0}")]
     OtherService(String),
-    /// The ticket has ended.
+    /// The ticket has expired.
     #[error("the ticket has expired")]
     Expired,
-    /// The ticket has not begun.
+    /// The ticket is not yet valid.
     #[error("the ticket is not valid yet")]
     NotYetValid,
     /// Seconds between the client's clock and the broker's.
     #[error("the client's clock differs from the broker's by {0} s")]
     ClockSkew(u64),
-    /// The same token has come before.
+    /// The token was replayed.
     #[error("the token has been used before")]
     Replay,
     /// One side wants GSSAPI to sign or encrypt all further messages.
@@ -48,13 +48,13 @@ pub enum KerberosError {
     /// The KDC's error code.
     #[error("the KDC refuses: {} (error {})", kdc_meaning(*.0), .0)]
     Kdc(i64),
-    /// The system has no random bytes.
+    /// The random number generator failed.
     #[error("the system's random number generator failed")]
     Random,
 }
 
 impl KerberosError {
-    /// Whether another try can succeed although nobody changes anything.
+    /// Returns whether a retry may succeed.
     pub fn is_temporary(&self) -> bool {
         matches!(self, Self::NotYetValid | Self::Replay | Self::Kdc(21 | 29 | 33 | 34))
     }

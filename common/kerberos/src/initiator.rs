@@ -20,12 +20,13 @@ pub struct Initiator {
     wrapping: Wrapping,
 }
 
-/// A client to which the broker has proved its name. It sends an empty message and gets an offer.
+/// A client that has authenticated the broker. It sends an empty message and receives the security
+/// layer offer.
 #[derive(Debug)]
 pub struct Established(pub(crate) Wrapping);
 
 impl Initiator {
-    /// Begins a login, and returns the first token.
+    /// Starts authentication and returns the initial token.
     pub fn begin(ticket: &Ticket, now: i64) -> Result<(Self, Vec<u8>), KerberosError> {
         let (key, sequence) = (Key::random(ticket.key.kind)?, random_number()?);
         // The length of the channel bindings, zeros in their place, and the flags.
@@ -38,7 +39,7 @@ impl Initiator {
         Ok((Self { session: ticket.key.clone(), made: now, wrapping }, token))
     }
 
-    /// Takes the broker's answer to the first token.
+    /// Verifies the broker's response to the initial token.
     pub fn verify(mut self, token: &[u8]) -> Result<Established, KerberosError> {
         let plain = self.session.open(Usage::ServiceReply, unframed(AP_REP, token)?.field(2)?)?;
         let reply = Value::first(&plain)?.message(AP_REP_SECRET)?;
@@ -53,7 +54,7 @@ impl Initiator {
 }
 
 impl Established {
-    /// Takes the broker's offer, and returns the last token.
+    /// Handles the broker's offer and returns the final token.
     pub fn choose(self, offer: &[u8]) -> Result<Vec<u8>, KerberosError> {
         match self.0.unwrap(offer)?[..] {
             [layers, _, _, _] if layers & NO_LAYER[0] != 0 => self.0.wrap(&NO_LAYER),

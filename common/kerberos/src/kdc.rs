@@ -5,7 +5,7 @@ use crate::key::{AES128, AES256, Key, Usage, random_number};
 use crate::messages::{VERSION, request};
 use crate::{KerberosError, Keytab, Name, SECOND};
 
-/// The numbers of messages. That of a reply is one more than its request's.
+/// Message types. A reply's type is its request's plus one.
 const AS_REQ: u8 = 10;
 const TGS_REQ: u8 = 12;
 const AS_REP_SECRET: u8 = 25;
@@ -13,10 +13,10 @@ const TGS_REP_SECRET: u8 = 26;
 const ERROR: u8 = 30;
 /// An error code.
 const SERVICE_UNAVAILABLE: i64 = 29;
-/// The types of what proves a client's name.
+/// Pre-authentication data types.
 const BY_TICKET: i64 = 1;
 const BY_TIMESTAMP: i64 = 2;
-/// The KDC shortens it to what it allows.
+/// Requested ticket lifetime, which the KDC may shorten.
 const LIFETIME: i64 = 24 * 3600 * SECOND;
 
 /// A ticket for one service, with its key.
@@ -29,19 +29,19 @@ pub struct Ticket {
     pub ends: i64,
 }
 
-/// What is sent to a KDC, and what its reply is checked with.
+/// A KDC request and the state needed to verify its reply.
 #[derive(Debug)]
 pub struct KdcRequest {
     bytes: Vec<u8>,
     number: u8,
-    /// It decrypts the reply.
+    /// Key that decrypts the reply.
     key: Key,
     nonce: i64,
     service: Name,
 }
 
 impl KdcRequest {
-    /// Asks for the ticket that gets other tickets. It proves the client's name at once, whether or not the KDC demands that.
+    /// Requests a ticket-granting ticket, always with pre-authentication.
     pub fn first(keytab: &Keytab, now: i64) -> Result<Self, KerberosError> {
         let (client, key, nonce) = (keytab.name(), keytab.newest()?, random_number()?.into());
         let components = vec!["krbtgt".to_owned(), client.realm.clone()];
@@ -52,7 +52,7 @@ impl KdcRequest {
         Ok(Self { bytes, number: AS_REQ, key: key.clone(), nonce, service })
     }
 
-    /// Asks for a ticket for a service, with the ticket that [`Self::first`] got.
+    /// Requests a service ticket using the ticket from [`Self::first`].
     pub fn for_service(first: &Ticket, service: Name, now: i64) -> Result<Self, KerberosError> {
         let (key, nonce) = (first.key.clone(), random_number()?.into());
         let body = body(None, &service, &[AES256, AES128], nonce, now)?;
@@ -63,12 +63,12 @@ impl KdcRequest {
         Ok(Self { bytes, number: TGS_REQ, key, nonce, service })
     }
 
-    /// What is sent.
+    /// Returns the encoded request.
     pub fn bytes(&self) -> &[u8] {
         &self.bytes
     }
 
-    /// Takes the KDC's reply.
+    /// Verifies the KDC's reply and returns the ticket.
     pub fn ticket(&self, reply: &[u8]) -> Result<Ticket, KerberosError> {
         if let Some(code) = error_code(reply) {
             return Err(KerberosError::Kdc(code));
@@ -76,7 +76,7 @@ impl KdcRequest {
         let reply = Value::first(reply)?.message(self.number + 1)?;
         let usage = if self.number == AS_REQ { Usage::FirstReply } else { Usage::LaterReply };
         let plain = self.key.open(usage, reply.field(6)?)?;
-        // MIT's KDC gives both replies the second number.
+        // MIT's KDC uses the TGS-REP tag for the encrypted part of both replies.
         let secret = Value::first(&plain)?;
         let secret = secret.message(AS_REP_SECRET).or_else(|_| secret.message(TGS_REP_SECRET))?;
         if secret.field(2)?.integer()? != self.nonce {
@@ -95,7 +95,7 @@ impl KdcRequest {
     }
 }
 
-/// Whether a KDC replies that it cannot serve anybody now, so that another one should be asked.
+/// Returns whether the KDC reports that it is unavailable, so another should be tried.
 pub fn is_kdc_unavailable(reply: &[u8]) -> bool {
     error_code(reply) == Some(SERVICE_UNAVAILABLE)
 }

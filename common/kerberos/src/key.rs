@@ -12,7 +12,7 @@ use crate::encoding::{Value, fields, integer, octets};
 pub(crate) const AES128: i64 = 17;
 pub(crate) const AES256: i64 = 18;
 
-/// What a key is used for: RFC 4120, 7.5.1, and RFC 4121, 2.
+/// Key usage numbers (RFC 4120 section 7.5.1 and RFC 4121 section 2).
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Usage {
     Timestamp = 1,
@@ -42,7 +42,7 @@ impl Key {
         Ok(Self { kind, bytes: bytes.to_vec() })
     }
 
-    /// Fails for a type that is not supported.
+    /// Returns the key length, or an error for an unsupported type.
     pub(crate) fn length(kind: i64) -> Result<usize, KerberosError> {
         match kind {
             AES128 => Ok(16),
@@ -65,7 +65,7 @@ impl Key {
         fields(&[(0, integer(self.kind)), (1, octets(&self.bytes))])
     }
 
-    /// Makes an `EncryptedData`.
+    /// Encrypts `plain` as an `EncryptedData`.
     pub(crate) fn seal(&self, usage: Usage, plain: &[u8]) -> Result<Vec<u8>, KerberosError> {
         let sealed = self.cipher().encrypt(&self.bytes, usage as i32, plain);
         let sealed = sealed.map_err(|_| KerberosError::Random)?;
@@ -75,7 +75,7 @@ impl Key {
     /// Decrypts an `EncryptedData`.
     pub(crate) fn open(&self, usage: Usage, data: Value<'_>) -> Result<Vec<u8>, KerberosError> {
         let (cipher, sealed) = (self.cipher(), data.field(2)?.octets()?);
-        // The library's `decrypt` compares the checksum in a time that depends on it.
+        // The library's `decrypt` does not compare the checksum in constant time.
         let opened = cipher.decrypt_no_checksum(&self.bytes, usage as i32, sealed);
         let opened = opened.map_err(|_| KerberosError::Integrity)?;
         let signed = [&opened.confounder[..], &opened.plaintext[..]].concat();
@@ -112,7 +112,7 @@ pub(crate) fn same(one: &[u8], other: &[u8]) -> Result<(), KerberosError> {
     if one.ct_eq(other).into() { Ok(()) } else { Err(KerberosError::Integrity) }
 }
 
-/// For a nonce or a sequence number. It has 30 bits, because some peers take those for signed numbers.
+/// Returns a nonce or sequence number. Uses 30 bits because some peers treat it as signed.
 pub(crate) fn random_number() -> Result<u32, KerberosError> {
     let mut bytes = [0; 4];
     SystemRandom::new().fill(&mut bytes).map_err(|_| KerberosError::Random)?;

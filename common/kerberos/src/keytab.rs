@@ -12,7 +12,7 @@ const CUT_OFF: KerberosError = KerberosError::Malformed("a keytab entry is trunc
 #[derive(Debug)]
 pub struct Keytab {
     name: Name,
-    /// With their version numbers. The newest is first, and of one version the strongest.
+    /// Keys with their versions, newest first, then strongest first.
     keys: Vec<(u32, Key)>,
 }
 
@@ -24,7 +24,7 @@ struct Entry<'a> {
 }
 
 impl Keytab {
-    /// Takes the keys of `name` from a file's bytes. Fails if there is none that can be used.
+    /// Parses the keys of `name` from a keytab. Fails if none is usable.
     pub fn parse(bytes: &[u8], name: Name) -> Result<Self, KerberosError> {
         let other = KerberosError::Malformed("it is not a keytab");
         let mut rest = Input(bytes.strip_prefix(&[5, 2]).ok_or(other)?);
@@ -32,7 +32,7 @@ impl Keytab {
         while let Some(length) = rest.array().map(i32::from_be_bytes).filter(|length| *length != 0)
         {
             let record = rest.take(length.unsigned_abs() as usize).ok_or(CUT_OFF)?;
-            // A negative length is that of an entry which was removed.
+            // A negative length marks a deleted entry.
             let entry = (length > 0).then(|| Input(record).entry(&name).ok_or(CUT_OFF));
             let Some(entry) = entry.transpose()?.filter(|entry| entry.is_wanted) else { continue };
             match Key::new(entry.kind, entry.key) {
@@ -44,7 +44,7 @@ impl Keytab {
         if keys.is_empty() { Err(lack) } else { Ok(Self { name, keys }) }
     }
 
-    /// Whose keys they are.
+    /// Returns the principal.
     pub fn name(&self) -> &Name {
         &self.name
     }
@@ -54,7 +54,8 @@ impl Keytab {
         first.ok_or_else(|| KerberosError::NoKeys(self.name.to_string()))
     }
 
-    /// Decrypts an `EncryptedData` with any key of its type: keytabs that were made from a password often have wrong version numbers.
+    /// Decrypts an `EncryptedData` with any key of its type: keytabs that were made from a password
+    /// often have wrong version numbers.
     pub(crate) fn open(&self, usage: Usage, data: Value<'_>) -> Result<Vec<u8>, KerberosError> {
         let kind = data.field(0)?.integer()?;
         Key::length(kind)?;

@@ -1,17 +1,19 @@
-//! Kerberos 5 (RFC 4120) as the SASL mechanism GSSAPI (RFC 4121, RFC 4752), for brokers and for clients.
+//! Kerberos 5 (RFC 4120) as the SASL mechanism GSSAPI (RFC 4121, RFC 4752), for brokers and for
+//! clients.
 //!
-//! | module | what |
+//! | module | purpose |
 //! |---|---|
-//! | `acceptor`, `negotiation`, `replays` | the broker's half of a login, and the logins that it has seen |
-//! | `initiator`, `kdc` | the client's half, and its requests for tickets |
+//! | `acceptor`, `negotiation`, `replays` | broker-side authentication and the replay cache |
+//! | `initiator`, `kdc` | client-side authentication and ticket requests |
 //! | `keytab`, `conf` | the contents of a keytab and of `krb5.conf` |
-//! | `messages`, `wrap`, `encoding` | what both halves send, and its DER |
+//! | `messages`, `wrap`, `encoding` | shared messages and their DER encoding |
 //! | `name`, `key` | a principal's name; a key with the ciphers of `picky-krb` |
 //!
-//! It must not know sockets, threads, files or the clock: time is a parameter, in microseconds since 1970.
+//! This crate uses no I/O, threads or clock. Time is a parameter, in microseconds since the Unix
+//! epoch.
 //!
-//! Invariant: no input makes it panic, or allocate more than in proportion to that input.
-//! Invariant: no `Debug` or `Display` of this crate shows a key.
+//! No input causes a panic or a disproportionate allocation. No `Debug` or `Display` output
+//! contains a key.
 
 mod acceptor;
 mod conf;

@@ -1,4 +1,4 @@
-//! What client and service send to each other: AP-REQ and AP-REP, and GSSAPI's frame around them.
+//! AP-REQ and AP-REP messages and their GSSAPI framing.
 
 use crate::encoding::{
     APPLICATION, Value, fields, flags, integer, message, octets, tagged, text, time,
@@ -6,7 +6,7 @@ use crate::encoding::{
 use crate::key::Usage;
 use crate::{KerberosError, SECOND, Ticket};
 
-/// The numbers of messages.
+/// Message types.
 pub(crate) const TICKET: u8 = 1;
 pub(crate) const AUTHENTICATOR: u8 = 2;
 pub(crate) const TICKET_SECRET: u8 = 3;
@@ -17,27 +17,26 @@ pub(crate) const AP_REP_SECRET: u8 = 27;
 pub(crate) const VERSION: i64 = 5;
 /// The option of an AP-REQ that asks for an AP-REP.
 pub(crate) const MUTUAL_REQUIRED: u8 = 0x20;
-/// The type of an authenticator's checksum that holds GSSAPI's flags, and the flag with the same meaning.
+/// Authenticator checksum type that carries the GSSAPI flags.
 pub(crate) const GSS_CHECKSUM: i64 = 0x8003;
 pub(crate) const GSS_MUTUAL: u8 = 2;
-/// Where in that checksum the flags are.
+/// Offset of the flags in that checksum.
 pub(crate) const GSS_FLAGS_AT: usize = 20;
 
 /// The object identifier 1.2.840.113554.1.2.2.
 const KERBEROS: &[u8] = b"\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02";
-/// SASL allows no longer token.
 const MAX_TOKEN_BYTES: usize = 64 * 1024;
 
 fn token_id(number: u8) -> [u8; 2] {
     if number == AP_REQ { [1, 0] } else { [2, 0] }
 }
 
-/// An AP-REQ or AP-REP as a token.
+/// Wraps an AP-REQ or AP-REP in a token.
 pub(crate) fn framed(number: u8, message: &[u8]) -> Vec<u8> {
     tagged(APPLICATION, &[KERBEROS, &token_id(number), message].concat())
 }
 
-/// The sequence of the AP-REQ or AP-REP in a token.
+/// Extracts the AP-REQ or AP-REP sequence from a token.
 pub(crate) fn unframed(number: u8, token: &[u8]) -> Result<Value<'_>, KerberosError> {
     if token.len() > MAX_TOKEN_BYTES {
         return Err(KerberosError::Malformed("the token is longer than 64 KiB"));
@@ -49,7 +48,8 @@ pub(crate) fn unframed(number: u8, token: &[u8]) -> Result<Value<'_>, KerberosEr
     Value::first(rest)?.message(number)
 }
 
-/// An AP-REQ. `checksum` is a type and bytes; `more` are the authenticator's fields after its time.
+/// Builds an AP-REQ. `checksum` is a type and bytes, and `more` holds the authenticator fields
+/// after the time.
 pub(crate) fn request(
     ticket: &Ticket,
     (usage, options): (Usage, u8),
@@ -76,7 +76,7 @@ pub(crate) fn request(
     Ok(message(AP_REQ, &request))
 }
 
-/// A time from its two fields.
+/// Combines the seconds and microseconds fields.
 pub(crate) fn exact_time(seconds: Value<'_>, micros: Value<'_>) -> Result<i64, KerberosError> {
     match micros.integer()? {
         micros @ 0..SECOND => Ok(seconds.time()? + micros),

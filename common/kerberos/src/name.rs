@@ -5,27 +5,27 @@ use std::fmt;
 use crate::KerberosError;
 use crate::encoding::{Value, fields, integer, sequence, text};
 
-/// The longest component or realm.
+/// Maximum length of a component or realm.
 const MAX_BYTES: usize = 256;
 
 /// Components and a realm, written as `kafka/host@REALM`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Name {
-    /// What is between the slashes.
+    /// The slash-separated components.
     pub components: Vec<String>,
-    /// What is after the `@`.
+    /// The realm after the `@`.
     pub realm: String,
 }
 
 impl Name {
-    /// `None` if neither the text nor the default gives a realm.
+    /// Parses a name. Returns `None` if neither the text nor the default has a realm.
     pub fn parse(text: &str, default_realm: Option<&str>) -> Option<Self> {
         let (name, realm) = text.rsplit_once('@').or_else(|| Some((text, default_realm?)))?;
         let components = name.split('/').map(str::to_owned).collect();
         Some(Self { components, realm: realm.to_owned() })
     }
 
-    /// From the field `realm` of a sequence and the field after it.
+    /// Reads a name from the field `realm` of a sequence and the next field.
     pub(crate) fn read(of: Value<'_>, realm: u8) -> Result<Self, KerberosError> {
         let part = |value: Value<'_>| match value.text()? {
             part if part.len() <= MAX_BYTES => Ok(part.to_owned()),
@@ -38,14 +38,14 @@ impl Name {
         })
     }
 
-    /// Without the realm.
+    /// Encodes the name without the realm.
     pub(crate) fn encode(&self) -> Vec<u8> {
         let is_of_kdc = self.components.first().is_some_and(|first| first == "krbtgt");
         let components = sequence(self.components.iter().map(|component| text(component)));
         fields(&[(0, integer(if is_of_kdc { 2 } else { 1 })), (1, components)])
     }
 
-    /// Active Directory writes a name in the letter case in which it was asked for.
+    /// Compares case-insensitively, because Active Directory echoes the case of the request.
     pub(crate) fn is_like(&self, other: &Self) -> bool {
         self.to_string().eq_ignore_ascii_case(&other.to_string())
     }

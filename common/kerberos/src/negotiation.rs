@@ -24,7 +24,8 @@ impl Negotiation {
         self.wrapping.wrap(&NO_LAYER)
     }
 
-    /// An authorization id follows the choice. As in Kafka it has no effect: the user is the ticket's, and clients send various names there.
+    /// Checks the client's security layer choice. As in Kafka, the authorization id is ignored:
+    /// clients send various names, and the ticket determines the user.
     fn check_choice(&self, message: &[u8]) -> Result<(), KerberosError> {
         match self.wrapping.unwrap(message)?.first_chunk::<4>() {
             Some([layer, ..]) if *layer == NO_LAYER[0] => Ok(()),

@@ -7,11 +7,12 @@ use crate::{KerberosError, Name};
 
 /// About 10 MB: 800 logins a second for five minutes.
 const MAX_ENTRIES: usize = 250_000;
-/// Clients are hashed into so many groups.
+/// Number of hash buckets for clients.
 const GROUPS: u64 = 4096;
 
-/// When it is full it forgets the oldest entry of the largest group, and from then on refuses what is as old from that group's clients.
-/// So no token is accepted twice, and a client that fills it does not lock out those of other groups.
+/// Replay cache. When full, it evicts the oldest entry of the largest bucket and rejects tokens at
+/// least that old from its clients. No token is accepted twice, and one client cannot lock out
+/// other buckets.
 #[derive(Debug)]
 pub struct Replays {
     groups: Vec<Group>,
@@ -24,7 +25,7 @@ pub struct Replays {
 struct Group {
     /// The time of an authenticator, and the hash of its bytes.
     seen: BTreeSet<(i64, u64)>,
-    /// The time of the newest entry that was forgotten early.
+    /// Time of the newest entry evicted early.
     forgotten: Option<i64>,
 }
 
@@ -47,7 +48,7 @@ impl Default for Replays {
 }
 
 impl Replays {
-    /// Notes an authenticator that was made at `time`. The caller refuses those from before `oldest`.
+    /// Records an authenticator created at `time`. The caller rejects those before `oldest`.
     pub(crate) fn admit(
         &mut self,
         client: &Name,
@@ -107,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_that_fills_the_cache_with_later_times_locks_no_other_out() {
+    fn client_filling_cache_does_not_lock_out_others() {
         let mut replays = Replays { limit: 8, ..Replays::default() };
         let mut names = (0..).map(|number| Name::parse(&format!("u{number}@R"), None).unwrap());
         let busy = names.next().unwrap();

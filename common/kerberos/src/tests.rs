@@ -1,4 +1,5 @@
-//! Both halves against each other, with tickets that the tests make. `e2e` has MIT's KDC and other people's clients.
+//! Tests the client against the acceptor with synthetic tickets. `e2e` covers MIT's KDC and
+//! third-party clients.
 
 mod keytabs;
 mod logins;
@@ -28,7 +29,7 @@ fn keytab_file(entries: &[(&str, u32, i16, &[u8])]) -> Vec<u8> {
     file
 }
 
-/// The bytes with a few changed, added or removed.
+/// Randomly changes, inserts or removes a few bytes.
 fn damaged(bytes: &[u8], rng: &mut Rng) -> Vec<u8> {
     let mut bytes = bytes.to_vec();
     for _ in 0..rng.usize(1..4) {

@@ -3,7 +3,7 @@
 use crate::KerberosError;
 use crate::key::{Key, Usage, same};
 
-/// The bit for "no security layer", and the size of a buffer that nobody needs.
+/// The "no security layer" bit and a zero buffer size.
 pub(crate) const NO_LAYER: [u8; 4] = [1, 0, 0, 0];
 
 const BY_ACCEPTOR: u8 = 1;
@@ -17,7 +17,7 @@ pub(crate) struct Wrapping {
     pub(crate) key: Key,
     pub(crate) is_acceptor: bool,
     pub(crate) is_acceptors_key: bool,
-    /// The number of this side's message.
+    /// Sequence number of this side's message.
     pub(crate) sequence: u32,
 }
 
@@ -31,7 +31,7 @@ impl Wrapping {
         Ok([&header, payload, &checksum].concat())
     }
 
-    /// The payload of the other side's message.
+    /// Verifies the peer's message and returns its payload.
     pub(crate) fn unwrap(&self, token: &[u8]) -> Result<Vec<u8>, KerberosError> {
         const OTHER: KerberosError = KerberosError::Malformed("it is not the expected wrap token");
         let (header, body) = token.split_first_chunk::<16>().ok_or(OTHER)?;

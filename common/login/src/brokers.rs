@@ -1,4 +1,4 @@
-//! Passwords and tokens are verified by logging in to a broker with them.
+//! Verifies passwords and tokens by authenticating to a broker with them.
 
 use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -17,15 +17,15 @@ use transport::{ClientSecurity, ConnectError};
 
 use crate::settings::Settings;
 
-/// For one login at one broker. It leaves time for others.
+/// Per-broker timeout, short enough to try others.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Debug)]
 pub(crate) struct Brokers {
     settings: Settings,
-    /// That of this process, for its TLS.
+    /// This process's security settings, used for TLS.
     security: ClientSecurity,
-    /// The index of the server that answered last. It is asked first.
+    /// Index of the server that last responded, which is tried first.
     answered: AtomicUsize,
 }
 
@@ -34,7 +34,7 @@ impl Brokers {
         Brokers { settings, security, answered: AtomicUsize::new(0) }
     }
 
-    /// The principal of credentials that a broker accepts, and how long they are valid.
+    /// Verifies credentials with a broker and returns the principal and its validity.
     pub(crate) async fn verify(
         &self,
         credentials: Credentials,
@@ -42,12 +42,12 @@ impl Brokers {
         Ok(self.accepted(credentials).await?.1)
     }
 
-    /// The addresses of the listeners with SASL, separated by commas.
+    /// Returns the comma-separated SASL listener addresses.
     pub(crate) fn bootstrap(&self) -> String {
         self.settings.servers.join(",")
     }
 
-    /// As [`Brokers::verify`], with the login that was accepted.
+    /// Like [`Brokers::verify`], and also returns the accepted security settings.
     pub(crate) async fn accepted(
         &self,
         credentials: Credentials,
@@ -73,7 +73,7 @@ impl Brokers {
         Err(Denied::WrongLogin)
     }
 
-    /// What the first broker that answers makes of a login.
+    /// Returns whether the first reachable broker accepts `login`.
     async fn accept(&self, login: &ClientSecurity) -> Result<bool, Denied> {
         let (servers, first) = (&self.settings.servers, self.answered.load(Ordering::Relaxed));
         for (index, server) in servers.iter().enumerate().cycle().skip(first).take(servers.len()) {
@@ -107,11 +107,12 @@ async fn log_in(login: &ClientSecurity, server: &str) -> Result<(), ConnectError
     timeout(LOGIN_TIMEOUT, exchange).await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?
 }
 
-/// Whose token it says it is, and for how long after `now`. That is true once a broker has accepted the token: the signature covers it.
+/// Returns a token's subject and remaining lifetime. Trust them only after a broker has verified
+/// its signature.
 fn claims(token: &str, subject_claim: &str, now: Duration) -> Option<(Principal, Duration)> {
     let payload = BASE64_URL_SAFE_NO_PAD.decode(token.split('.').nth(1)?).ok()?;
     let claims: Value = serde_json::from_slice(&payload).ok()?;
-    // Brokers may trim a name; this one then could not be compared with theirs.
+    // Brokers may trim the name, which would then not match this one.
     let subject = claims.get(subject_claim)?.as_str().filter(|name| name.trim() == *name)?;
     let end = Duration::try_from_secs_f64(claims.get("exp")?.as_f64()?).ok()?;
     Some((Principal::user(subject), end.saturating_sub(now)))
@@ -122,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_names_its_user_and_its_end() {
+    fn extracts_subject_and_expiry_from_token() {
         let read = |payload: &str| {
             let token = format!("e30.{}.c2ln", BASE64_URL_SAFE_NO_PAD.encode(payload));
             claims(&token, "name", Duration::from_secs(100))

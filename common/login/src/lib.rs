@@ -1,13 +1,16 @@
-//! The cluster's logins and ACLs for the HTTP API of one of its clients: a Connect worker, a schema registry, a Streams worker.
+//! Applies the cluster's authentication and ACLs to the HTTP APIs of Connect, the registry and
+//! Streams.
 //!
-//! [`Access`] serves a port with TLS, has the brokers verify passwords and tokens, and decides by the brokers' ACLs.
+//! [`Access`] serves TLS, verifies passwords and tokens with the brokers, and authorizes by their
+//! ACLs.
 //!
-//! It must not know the routes, or which right each of them needs.
+//! This crate must not depend on the routes or the permissions that they require.
 //!
 //! Invariants:
 //!
-//! * While the ACLs cannot be read, only super users have a right.
-//! * A password or token goes to the configured brokers only, and is kept nowhere but in what [`Access::login_of`] returns.
+//! * While the ACLs are unreadable, only super users are authorized.
+//! * Passwords and tokens are sent only to the configured brokers, and kept only in the result of
+//!   [`Access::login_of`].
 
 mod brokers;
 mod rights;
@@ -35,7 +38,7 @@ pub use settings::{AUTHENTICATION, is_key};
 use settings::{Mode, Settings};
 pub use transport::SettingsError;
 
-/// Who may use an API.
+/// Access control of an API.
 #[derive(Debug)]
 pub struct Access {
     mode: Mode,
@@ -47,10 +50,11 @@ pub struct Access {
 }
 
 impl Access {
-    /// From the keys of this crate and those of Kafka's clients; `None` for an open API. No broker is asked yet.
+    /// Reads this crate's keys and Kafka's client keys, without connecting. Returns `None` for an
+    /// unprotected API.
     ///
     /// # Errors
-    /// When a key is wrong, or there is no certificate for the port.
+    /// If a setting is invalid or the port has no certificate.
     pub fn new(properties: &Properties, bootstrap: &str) -> Result<Option<Access>, SettingsError> {
         let mode = settings::mode(properties)?;
         if mode == Mode::None {
@@ -73,28 +77,29 @@ impl Access {
         }))
     }
 
-    /// False with `rest.authentication=optional`: the API then advertises `http://`.
+    /// Returns `false` with `rest.authentication=optional`, where the API advertises `http://`.
     pub fn requires_tls(&self) -> bool {
         self.mode == Mode::Cluster
     }
 
-    /// Whether a request may do everything without a login: it has no TLS, and TLS is optional.
+    /// Returns whether a request skips all checks because it is plaintext and TLS is optional.
     pub fn exempts(&self, request: &Parts) -> bool {
         !self.requires_tls() && is_plain(request)
     }
 
-    /// Who sent a request.
+    /// Authenticates a request.
     ///
     /// # Errors
-    /// When it has no TLS, no login or a wrong one, or when the brokers cannot be asked.
+    /// If it lacks TLS or valid credentials, or the brokers are unreachable.
     pub async fn user(&self, request: &Parts) -> Result<User, Denied> {
         self.logins.user(request, |credentials| self.brokers.verify(credentials)).await
     }
 
-    /// The brokers and the login with which a client acts as the sender of a request.
+    /// Returns the bootstrap servers and credentials for acting as the request's sender.
     ///
     /// # Errors
-    /// As [`Access::user`], and when the request has no password or token: nobody but its owner can log in with a certificate.
+    /// As [`Access::user`], or if the request has no password or token. Certificates cannot be
+    /// delegated.
     pub async fn login_of(&self, request: &Parts) -> Result<(String, ClientSecurity), Denied> {
         self.user(request).await?;
         let credentials = Credentials::of(&request.headers)?.ok_or(Denied::NoLogin)?;
@@ -102,7 +107,7 @@ impl Access {
     }
 
     /// # Errors
-    /// As [`Access::user`], and unless the sender of `request` may do the operation on this group. An exempt request passes.
+    /// As [`Access::user`], or if the sender is not authorized on the group. Exempt requests pass.
     pub async fn require_on_group(
         &self,
         request: &Parts,
@@ -116,7 +121,7 @@ impl Access {
     }
 
     /// # Errors
-    /// Unless the user may do the operation on the resource of this type and name.
+    /// If the user is not authorized for the operation on the resource.
     pub async fn require(
         &self,
         user: &User,
@@ -160,11 +165,11 @@ pub fn serve(
     }
 }
 
-/// A client for requests to the other instances of an API. It has this one's certificate also while this one is open, since others
-/// may be protected.
+/// Creates a client for peer instances. It presents this instance's certificate even if this one is
+/// unprotected, since peers may require it.
 ///
 /// # Errors
-/// When the `ssl.*` keys are wrong.
+/// If the `ssl.*` settings are invalid.
 pub fn peer_client(
     properties: &Properties,
     configure: impl FnOnce(ClientBuilder) -> ClientBuilder,

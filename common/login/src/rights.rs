@@ -9,26 +9,26 @@ use security::acl::{AclFilter, AclIndex};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
-/// How long ACLs that were read count.
+/// Time for which ACLs are cached.
 const LIFETIME: Duration = Duration::from_secs(5);
-/// How long the brokers are not asked again after a failure.
+/// Time for which a failure is cached.
 const FAILURE_LIFETIME: Duration = Duration::from_secs(1);
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What the brokers have answered.
+/// Result of fetching the ACLs.
 #[derive(Clone, Debug)]
 pub(crate) enum Rules {
     Acls(Arc<AclIndex>),
-    /// The cluster has no authorizer: who has logged in may do everything.
+    /// The cluster has no authorizer, so every authenticated user is authorized.
     NoAuthorizer,
-    /// With the reason.
+    /// The ACLs could not be read, for this reason.
     Unknown(String),
 }
 
 #[derive(Debug)]
 pub(crate) struct Rights {
     client: Client,
-    /// With their end. It is locked while they are read, so that they are read once for all who wait.
+    /// Cached rules and their expiry. Locked during a fetch to coalesce concurrent requests.
     last: Mutex<Option<(Rules, Instant)>>,
 }
 

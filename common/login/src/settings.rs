@@ -12,25 +12,25 @@ const MECHANISMS: &str = "rest.sasl.mechanisms";
 const SUBJECT_CLAIM: &str = "rest.sasl.oauthbearer.sub.claim.name";
 const HTTPS_PREFIX: &str = "listeners.https.";
 
-/// Whether this crate reads a key, beside those of the clients.
+/// Returns whether `key` is one of this crate's settings, as opposed to a client setting.
 pub fn is_key(key: &str) -> bool {
     [AUTHENTICATION, SUPER_USERS, SERVERS, MECHANISMS, SUBJECT_CLAIM].contains(&key)
         || key.strip_prefix(HTTPS_PREFIX).is_some_and(|rest| rest.starts_with("ssl."))
 }
 
-/// Which requests need a login.
+/// Scope of authentication.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mode {
     None,
-    /// Those with TLS. The others may do everything.
+    /// Only TLS requests are checked. Plaintext requests are unrestricted.
     Optional,
     Cluster,
 }
 
-/// The protection that the keys ask for.
+/// Returns the configured authentication mode.
 ///
 /// # Errors
-/// When `rest.authentication` has an unknown value, or other keys ask for a protection that the API would not have.
+/// If `rest.authentication` is invalid, or other keys request protection that would not apply.
 pub(crate) fn mode(properties: &Properties) -> Result<Mode, SettingsError> {
     let why = match given(properties, AUTHENTICATION).map(str::to_ascii_lowercase).as_deref() {
         Some("cluster") => return Ok(Mode::Cluster),
@@ -88,8 +88,8 @@ impl Settings {
     }
 }
 
-/// The `ssl.*` keys of the API and of requests to its other instances. As in Kafka Connect, those of `listeners.https.` replace all of
-/// the clients'.
+/// Returns the `ssl.*` keys for the API and peer requests. As in Kafka Connect, `listeners.https.`
+/// keys replace all client keys.
 pub(crate) fn tls(properties: &Properties) -> Properties {
     let with_prefix = |prefix: &str| -> Properties {
         let keys =

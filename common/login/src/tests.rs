@@ -1,4 +1,4 @@
-//! An API of one route, which needs Read on the group `g`, beside a real broker.
+//! Tests a single route that requires Read on group `g`, with a real broker.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -42,7 +42,7 @@ async fn status(request: reqwest::RequestBuilder) -> u16 {
     request.send().await.unwrap().status().as_u16()
 }
 
-/// `ann` and `bob` have passwords for the second mechanism. `ann` and `pat` have the right.
+/// `ann` and `bob` have passwords for the second mechanism. `ann` and `pat` are authorized.
 async fn cluster() -> ProtectedBroker {
     let cluster = ProtectedBroker::start(&[]).await;
     let security = ClientSecurity::from_properties(&cluster.client_keys("admin")).unwrap();
@@ -58,7 +58,7 @@ async fn cluster() -> ProtectedBroker {
 }
 
 #[tokio::test]
-async fn certificates_and_passwords_of_the_cluster_have_the_rights_of_its_acls() {
+async fn acls_apply_to_certificate_and_password_users() {
     let cluster = cluster().await;
     let more = [
         ("rest.super.users", "User:root"),
@@ -91,7 +91,7 @@ async fn certificates_and_passwords_of_the_cluster_have_the_rights_of_its_acls()
 }
 
 #[tokio::test]
-async fn without_the_acls_only_super_users_pass_and_without_sasl_no_password_does() {
+async fn missing_acls_admit_only_super_users_and_passwords_require_sasl() {
     let cluster = cluster().await;
     let without_sasl = [("rest.sasl.bootstrap.servers", "")];
     let address = api(&cluster, &with(cluster.worker_keys("blind"), &without_sasl)).await;
@@ -103,7 +103,7 @@ async fn without_the_acls_only_super_users_pass_and_without_sasl_no_password_doe
 }
 
 #[tokio::test]
-async fn while_logins_are_optional_plain_requests_pass_and_the_others_are_checked() {
+async fn optional_mode_authenticates_only_tls_requests() {
     let cluster = cluster().await;
     let keys = with(cluster.worker_keys("worker"), &[(AUTHENTICATION, "optional")]);
     let (address, trust) = (api(&cluster, &keys).await, cluster.authority.trust());
@@ -124,7 +124,7 @@ async fn without_an_authorizer_every_login_passes() {
 }
 
 #[tokio::test]
-async fn a_token_that_the_brokers_accept_has_the_rights_of_its_subject() {
+async fn accepted_token_is_authorized_as_its_subject() {
     let class = "org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler";
     let cluster = ProtectedBroker::start(&[
         ("sasl.enabled.mechanisms", "OAUTHBEARER"),

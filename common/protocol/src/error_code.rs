@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// An error code of a response; codes that this version does not know are kept as they are.
+/// A response error code. Unknown codes are preserved.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
 pub struct ErrorCode(pub i16);
 
@@ -17,7 +17,7 @@ macro_rules! codes {
             /// Every code that Kafka 4.3 knows, in Kafka's order.
             pub const ALL: &[Self] = &[$(Self::$name),*];
 
-            /// Kafka's name, such as `NOT_LEADER_OR_FOLLOWER`; of an unknown code `UNKNOWN`.
+            /// Returns Kafka's name, such as `NOT_LEADER_OR_FOLLOWER`, or `UNKNOWN`.
             pub fn name(self) -> &'static str {
                 match self.0 {
                     $($code => stringify!($name),)*
@@ -25,7 +25,7 @@ macro_rules! codes {
                 }
             }
 
-            /// Kafka's sentence for it, for error messages of responses and for people.
+            /// Returns Kafka's default error message.
             pub fn message(self) -> &'static str {
                 match self.0 {
                     $($code => $message,)*
@@ -33,7 +33,7 @@ macro_rules! codes {
                 }
             }
 
-            /// Whether Kafka's clients may try again.
+            /// Returns whether Kafka's clients treat the error as retriable.
             pub fn is_retriable(self) -> bool {
                 match self.0 {
                     $($code => $retriable,)*
@@ -45,12 +45,12 @@ macro_rules! codes {
 }
 
 impl ErrorCode {
-    /// Whether this is [`ErrorCode::NONE`].
+    /// Returns whether this is [`ErrorCode::NONE`].
     pub fn is_none(self) -> bool {
         self == Self::NONE
     }
 
-    /// `Ok` for [`ErrorCode::NONE`], else the code as the error.
+    /// Converts any code but [`ErrorCode::NONE`] to an error.
     pub fn ok(self) -> Result<(), Self> {
         if self.is_none() { Ok(()) } else { Err(self) }
     }

@@ -5,10 +5,10 @@ use bytes::Bytes;
 use crate::codec::{self, Encoder, Segment};
 use crate::{ApiKey, DecodeError, Decoder, EncodeError, Message, Request, Str};
 
-/// Kafka's default for the longest frame that a broker takes (`socket.request.max.bytes`), in bytes.
+/// Kafka's default maximum frame size (`socket.request.max.bytes`).
 pub const DEFAULT_MAX_FRAME_BYTES: usize = 100 * 1024 * 1024;
 
-/// Bytes of the length that precedes a frame.
+/// Size of a frame's length prefix.
 pub const LENGTH_BYTES: usize = 4;
 
 /// Header of a request, of any header version.
@@ -20,13 +20,13 @@ pub struct RequestHeader {
     pub api_version: i16,
     /// Chosen by the client, returned in the response.
     pub correlation_id: i32,
-    /// The client's name for itself.
+    /// The client id.
     pub client_id: Option<Str>,
 }
 
 /// Reads the header at the front of a request frame (without its length).
 ///
-/// Of an API that is not known only the fixed part and the client id are read.
+/// For an unknown API, only the fixed fields and the client id are read.
 pub fn decode_request_header(d: &mut Decoder) -> Result<RequestHeader, DecodeError> {
     let api_key = d.i16()?;
     let api_version = d.i16()?;
@@ -39,7 +39,7 @@ pub fn decode_request_header(d: &mut Decoder) -> Result<RequestHeader, DecodeErr
     Ok(RequestHeader { api_key, api_version, correlation_id, client_id })
 }
 
-/// A request frame, with its length, as segments: large records are shared, not copied.
+/// Encodes a length-prefixed request as segments, without copying large records.
 pub fn encode_request_segments<R: Request>(
     correlation_id: i32,
     client_id: Option<&str>,
@@ -62,7 +62,7 @@ pub fn encode_request_segments<R: Request>(
     e.finish_frame()
 }
 
-/// A request frame, with its length, as one piece.
+/// Encodes a length-prefixed request as one buffer.
 pub fn encode_request<R: Request>(
     correlation_id: i32,
     client_id: Option<&str>,
@@ -72,7 +72,7 @@ pub fn encode_request<R: Request>(
     join(encode_request_segments(correlation_id, client_id, version, request)?)
 }
 
-/// Segments as one piece of memory.
+/// Concatenates segments into one buffer.
 ///
 /// # Errors
 /// [`EncodeError::File`] when a part of them is in a file.
@@ -80,7 +80,7 @@ pub fn join(segments: Vec<Segment>) -> Result<Bytes, EncodeError> {
     codec::join(segments)
 }
 
-/// A response frame, with its length.
+/// Encodes a length-prefixed response.
 pub fn encode_response<M: Message>(
     key: ApiKey,
     version: i16,
@@ -97,12 +97,12 @@ pub fn encode_response<M: Message>(
     e.finish_frame()
 }
 
-/// The correlation id at the front of a response frame (without its length), so that its request can be found.
+/// Returns the correlation id of a response frame without its length prefix.
 pub fn response_correlation_id(frame: &Bytes) -> Result<i32, DecodeError> {
     Decoder::new(frame.clone()).i32()
 }
 
-/// Correlation id and message of a response frame (without its length) to a request of the given version.
+/// Decodes the correlation id and message of a response frame without its length prefix.
 pub fn decode_response<R: Request>(
     frame: Bytes,
     version: i16,

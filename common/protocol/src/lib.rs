@@ -1,22 +1,24 @@
 //! Kafka's wire protocol: every message of Kafka 4.3, frames, error codes and record batches.
 //!
-//! This crate turns bytes into values and back. It must not know sockets, files' paths, tokio, or what a
-//! message is for.
+//! This crate only encodes and decodes. It must not depend on sockets, paths, tokio or message
+//! semantics.
 //!
-//! * [`messages`]: one module a message, generated from Kafka's own JSON (`schemas/`) by `cargo xtask codegen`.
-//! * [`Message`], [`Request`], [`ApiKey`]: what all messages have in common.
-//! * [`Decoder`], [`Encoder`]: primitive types of the protocol; [`Segment`]s make a response able to end in `sendfile`.
+//! * [`messages`]: one module per message, generated from Kafka's JSON (`schemas/`) by
+//!   `cargo xtask codegen`.
+//! * [`Message`], [`Request`], [`ApiKey`]: traits and types common to all messages.
+//! * [`Decoder`], [`Encoder`]: the protocol's primitive types. [`Segment`]s let responses use
+//!   `sendfile`.
 //! * [`frame`]: length prefix and headers around a message.
 //! * [`records`]: record batches (format v2).
 //! * [`Str`], [`Uuid`], [`TopicPartition`], [`ErrorCode`]: small value types.
 //!
 //! Invariants:
 //!
-//! * No input makes decoding panic, and none makes it allocate more than a small multiple of its own length: each
-//!   count is checked against the bytes that remain before anything is allocated.
-//! * Strings and bytes are views into the input (no copy); they keep the whole frame alive, so whoever stores one
-//!   for long copies it (`Str::copy`, `Bytes::copy_from_slice`).
-//! * What a version cannot carry is an error on encoding, unless Kafka's JSON calls the field ignorable.
+//! * Decoding never panics and allocates at most a small multiple of the input size. Each count is
+//!   checked against the remaining bytes before allocating.
+//! * Strings and bytes are zero-copy views that keep the whole frame alive. Copy them for long-term
+//!   storage (`Str::copy`, `Bytes::copy_from_slice`).
+//! * Encoding a field that the version lacks is an error, unless Kafka's JSON marks it ignorable.
 
 mod codec;
 mod error_code;

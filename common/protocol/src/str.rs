@@ -1,8 +1,8 @@
 //! [`Str`]: UTF-8 text that shares its bytes.
 //!
-//! This module holds the only `unsafe` of the workspace: [`Str`] is validated once, when it is made, and its
-//! content is immutable, so turning it back into a `&str` need not validate again. Strings are compared and hashed
-//! on every produce and fetch, where a second validation would show.
+//! The only `unsafe` code in the workspace. [`Str`] is validated on creation and immutable, so
+//! conversion to `&str` skips validation. This matters because every produce and fetch compares and
+//! hashes strings.
 #![allow(unsafe_code)]
 
 use std::borrow::Borrow;
@@ -16,25 +16,24 @@ use bytes::Bytes;
 
 /// Immutable UTF-8 text over shared [`Bytes`]; a clone costs one reference count.
 ///
-/// A `Str` from a decoder is a view into the frame and keeps the frame's memory alive: use [`Str::copy`] for what
-/// outlives the request.
+/// A `Str` from a decoder is a view into the frame and keeps the frame's memory alive: use
+/// [`Str::copy`] for what outlives the request.
 #[derive(Clone, Default)]
 pub struct Str {
     text: Bytes,
     kind: TextKind,
 }
 
-/// What a [`Str`] is the text of, for programs that keep other values than text in one. The protocol has text alone.
-/// It takes no part in comparisons of the text.
+/// The type of value that a [`Str`] represents. Unused by the protocol and ignored in comparisons.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum TextKind {
     #[default]
     Text,
     /// The digits of an integer.
     Number,
-    /// A point in time as RFC 3339 has it, in UTC.
+    /// An RFC 3339 timestamp in UTC.
     Timestamp,
-    /// A length of time in seconds, such as `3.5s`.
+    /// A duration in seconds, such as `3.5s`.
     Duration,
 }
 
@@ -42,50 +41,50 @@ impl Str {
     /// The empty string.
     pub const EMPTY: Self = Self::plain(Bytes::new());
 
-    /// `text` is UTF-8.
+    /// `text` must be valid UTF-8.
     const fn plain(text: Bytes) -> Self {
         Self { text, kind: TextKind::Text }
     }
 
-    /// A string constant, without allocation.
+    /// Wraps a static string without allocating.
     pub const fn from_static(text: &'static str) -> Self {
         Self::plain(Bytes::from_static(text.as_bytes()))
     }
 
-    /// Text in memory of its own.
+    /// Copies `text` into a new allocation.
     pub fn copy(text: &str) -> Self {
         Self::plain(Bytes::copy_from_slice(text.as_bytes()))
     }
 
-    /// A view of `bytes`, if they are UTF-8.
+    /// Wraps `bytes` if they are valid UTF-8.
     pub fn from_utf8(bytes: Bytes) -> Result<Self, Utf8Error> {
         std::str::from_utf8(&bytes)?;
         Ok(Self::plain(bytes))
     }
 
-    /// The text.
+    /// Returns the string slice.
     pub fn as_str(&self) -> &str {
-        // SAFETY: every constructor takes a `str`, a `String` or bytes that were validated, and nothing changes
-        // the bytes afterwards.
+        // SAFETY: every constructor takes a `str`, a `String` or bytes that were validated, and
+        // nothing changes the bytes afterwards.
         unsafe { std::str::from_utf8_unchecked(&self.text) }
     }
 
-    /// The text's bytes, shared.
+    /// Returns the underlying shared bytes.
     pub fn as_bytes(&self) -> &Bytes {
         &self.text
     }
 
-    /// The text's bytes.
+    /// Converts the string into its bytes.
     pub fn into_bytes(self) -> Bytes {
         self.text
     }
 
-    /// What the text stands for.
+    /// Returns the kind of value represented.
     pub fn kind(&self) -> TextKind {
         self.kind
     }
 
-    /// The same text as one of another kind.
+    /// Sets the kind of value represented.
     #[must_use]
     pub fn with_kind(self, kind: TextKind) -> Self {
         Self { kind, ..self }
@@ -105,7 +104,7 @@ impl AsRef<str> for Str {
     }
 }
 
-/// Lets a map keyed by `Str` be asked with a `&str`.
+/// Allows `&str` lookups in maps keyed by `Str`.
 impl Borrow<str> for Str {
     fn borrow(&self) -> &str {
         self.as_str()
@@ -176,7 +175,7 @@ impl Ord for Str {
 
 impl Hash for Str {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        // Must be what `str` does, because of `Borrow<str>`.
+        // `Borrow<str>` requires the same hash as `str`.
         self.as_str().hash(state);
     }
 }
@@ -199,13 +198,13 @@ mod tests {
     use std::collections::HashMap;
 
     #[test]
-    fn only_utf8_becomes_text() {
+    fn rejects_invalid_utf8() {
         assert!(Str::from_utf8(Bytes::from_static(b"\xff\xfe")).is_err());
         assert_eq!(Str::from_utf8(Bytes::from_static("Vltava ž".as_bytes())).unwrap(), "Vltava ž");
     }
 
     #[test]
-    fn a_map_of_str_answers_to_plain_text() {
+    fn map_lookup_accepts_str_slice() {
         let map = HashMap::from([(Str::copy("a"), 1), (Str::from("b"), 2)]);
         assert_eq!(map.get("a"), Some(&1));
         assert_eq!(map.get("b"), Some(&2));
@@ -213,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn a_kind_stays_with_the_text_and_changes_no_comparison() {
+    fn kind_is_preserved_and_ignored_in_comparisons() {
         let digits = Str::copy("12").with_kind(TextKind::Number);
         assert_eq!((digits.clone().kind(), &digits), (TextKind::Number, &Str::copy("12")));
         assert_eq!(HashMap::from([(digits, 1)]).get("12"), Some(&1));

@@ -14,7 +14,7 @@ pub struct TopicPartition {
 }
 
 impl TopicPartition {
-    /// A partition of a topic.
+    /// Creates a topic partition.
     pub fn new(topic: impl Into<Str>, partition: i32) -> Self {
         Self { topic: topic.into(), partition }
     }

@@ -7,7 +7,8 @@ const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwx
 /// Length of the text form: 16 bytes in base64 without padding.
 const TEXT_CHARS: usize = 22;
 
-/// A topic, directory or cluster id. Its text form is Kafka's: URL-safe base64 without padding, 22 characters.
+/// A topic, directory or cluster id. Its text form is Kafka's: URL-safe base64 without padding, 22
+/// characters.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Uuid(pub [u8; 16]);
 
@@ -20,13 +21,13 @@ impl Uuid {
     /// Kafka's "no id".
     pub const ZERO: Self = Self([0; 16]);
 
-    /// Whether this is [`Uuid::ZERO`].
+    /// Returns whether this is [`Uuid::ZERO`].
     pub fn is_zero(&self) -> bool {
         *self == Self::ZERO
     }
 
-    /// A random (version 4) UUID out of 128 random bits of the caller's, whose text form does not begin with `-`,
-    /// as in Kafka (command lines would take it for an option).
+    /// Creates a version 4 UUID from `random`. As in Kafka, its text never starts with `-`, which
+    /// would look like a command-line option.
     pub fn from_random(random: u128) -> Self {
         let mut bytes = random.to_be_bytes();
         bytes[6] = (bytes[6] & 0x0f) | 0x40;
@@ -43,7 +44,8 @@ impl fmt::Display for Uuid {
         let number = u128::from_be_bytes(self.0);
         let mut text = [0_u8; TEXT_CHARS];
         for (i, char) in text.iter_mut().enumerate() {
-            // Six bits a character from the top; the last character has two bits, shifted left by four.
+            // Six bits per character, most significant first. The last has two bits, shifted left
+            // by four.
             let shift = 122 - 6 * i as i32;
             let six = if shift >= 0 { number >> shift } else { number << -shift };
             *char = ALPHABET[(six & 0x3f) as usize];
@@ -79,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_is_that_of_kafka() {
+    fn text_matches_kafka() {
         // org.apache.kafka.common.Uuid: METADATA_TOPIC_ID and ZERO_UUID
         assert_eq!(Uuid(1_u128.to_be_bytes()).to_string(), "AAAAAAAAAAAAAAAAAAAAAQ");
         assert_eq!(Uuid::ZERO.to_string(), "AAAAAAAAAAAAAAAAAAAAAA");

@@ -1,16 +1,16 @@
-//! Who a client is, what it may do, and how much of it.
+//! Client authentication, authorization and quotas.
 //!
-//! | module | what it decides |
+//! | module | purpose |
 //! |---|---|
-//! | [`principal`] | the name by which a client is known |
-//! | [`mapping`] | which principal a certificate stands for |
-//! | [`short_names`] | which user a Kerberos principal stands for |
-//! | [`acl`] | whether a principal may do an operation on a resource |
-//! | [`sasl`] | whether a client has proved its name |
-//! | [`token`] | how long a delegation token lives, and who may change that |
-//! | [`quota`] | how long a client waits for what it has used |
+//! | [`principal`] | client identities |
+//! | [`mapping`] | maps certificates to principals |
+//! | [`short_names`] | maps Kerberos principals to users |
+//! | [`acl`] | authorization |
+//! | [`sasl`] | authentication |
+//! | [`token`] | delegation token lifetime and renewal |
+//! | [`quota`] | usage tracking and throttling |
 //!
-//! It must not know sockets, threads, files or the clock: time is a parameter.
+//! This crate uses no I/O, threads or clock. Time is a parameter.
 //!
 //! Invariant: no `Debug` or `Display` of this crate shows a password, key or token.
 

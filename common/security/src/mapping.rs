@@ -1,14 +1,14 @@
-//! `ssl.principal.mapping.rules`: from the subject of a certificate to the name of a user.
+//! `ssl.principal.mapping.rules`: maps certificate subjects to user names.
 
 use std::str::FromStr;
 
 use regex::{Captures, Regex};
 
-/// Rules in Kafka's form: `RULE:pattern/replacement/[LU]` and `DEFAULT`, with commas between them. The first that matches counts.
+/// Comma-separated `RULE:pattern/replacement/[LU]` and `DEFAULT` rules. The first match wins.
 #[derive(Debug, Clone)]
 pub struct MappingRules(Vec<Rule>);
 
-/// A rule that cannot be used.
+/// Error for an invalid rule.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("rule {number}: {reason}")]
 pub struct MappingError {
@@ -29,7 +29,7 @@ impl Default for MappingRules {
 }
 
 impl MappingRules {
-    /// The user's name for a distinguished name; `None` when no rule matches.
+    /// Maps a distinguished name to a user name. Returns `None` if no rule matches.
     pub fn name_of(&self, subject: &str) -> Option<String> {
         self.0.iter().find_map(|rule| rule.apply(subject))
     }
@@ -52,7 +52,7 @@ impl FromStr for MappingRules {
 }
 
 impl Rule {
-    /// Reads the rule at the beginning of `text`, and leaves what follows it.
+    /// Consumes one rule from the start of `text`.
     fn take(text: &mut &str) -> Result<Self, String> {
         const FORM: &str =
             "expected DEFAULT or RULE:pattern/replacement/, optionally followed by L or U";
@@ -92,7 +92,7 @@ impl Rule {
     }
 }
 
-/// What is before and behind the first slash that no backslash escapes.
+/// Splits `text` at the first unescaped slash.
 fn up_to_slash(text: &str) -> Option<(&str, &str)> {
     let mut escaped = false;
     let at = text.find(|c| {
@@ -103,8 +103,8 @@ fn up_to_slash(text: &str) -> Option<(&str, &str)> {
     Some((&text[..at], &text[at + 1..]))
 }
 
-/// A replacement as Java reads it: `$1`, `${name}`, and a backslash before a plain character. A group that does not exist stays text,
-/// and makes the second value false.
+/// Expands `$1`, `${name}` and backslash escapes as Java does. An unknown group is kept literally
+/// and makes the second value `false`.
 pub(crate) fn expand(replacement: &str, groups: &Captures<'_>) -> (String, bool) {
     let (mut name, mut is_valid) = (String::new(), true);
     let mut chars = replacement.chars();
@@ -124,7 +124,7 @@ pub(crate) fn expand(replacement: &str, groups: &Captures<'_>) -> (String, bool)
     (name, is_valid)
 }
 
-/// The group that `text` begins by naming, and the rest. A number has as many digits as still name a group.
+/// Resolves a leading group reference, using the longest valid number. Also returns the rest.
 fn reference<'t, 'g>(text: &'t str, groups: &Captures<'g>) -> Option<(&'g str, &'t str)> {
     if let Some((name, rest)) = text.strip_prefix('{').and_then(|text| text.split_once('}')) {
         return Some((groups.name(name).map_or("", |group| group.as_str()), rest));

@@ -5,7 +5,7 @@ fn name(rules: &str, subject: &str) -> Option<String> {
 }
 
 #[test]
-fn the_first_rule_that_matches_the_whole_subject_counts() {
+fn first_rule_matching_whole_subject_wins() {
     let rules = "RULE:^CN=(.*?),OU=Services.*$/$1/,\n RULE:CN=(.*?),OU=(.*),O=x/$1@$2/L, \
                  RULE:^.*[Cc][Nn]=([a-z]*),.*$/$1/U, DEFAULT";
     for (subject, expected) in [
@@ -32,7 +32,7 @@ fn replacements_are_read_as_java_does() {
 }
 
 #[test]
-fn a_wrong_rule_is_named() {
+fn error_names_invalid_rule() {
     for wrong in ["default", "DEFAULTS", "RULE:a", "RULE:a/b", "RULE:a/b/X", "RULE:(/b/"] {
         let error = format!("DEFAULT,{wrong}").parse::<MappingRules>().unwrap_err();
         assert!(error.to_string().starts_with("rule 2: "), "{wrong}: {error}");
@@ -40,7 +40,7 @@ fn a_wrong_rule_is_named() {
 }
 
 #[test]
-fn any_text_is_read_or_refused_and_rules_behind_default_change_nothing() {
+fn parser_never_panics_and_ignores_rules_after_default() {
     let pieces = ["RULE:", "RULE:(.*)/", "/", "\\", ",", "$", "1", "{", "}", "é", "L", "DEFAULT"];
     let mut random = fastrand::Rng::with_seed(1);
     for _ in 0..500 {

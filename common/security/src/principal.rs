@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-/// The type of every principal that logs in.
+/// Principal type of all authenticated clients.
 pub const USER: &str = "User";
 
 /// A type and a name, written as in Kafka: `User:alice`. Clones share the text.
@@ -14,38 +14,38 @@ pub const USER: &str = "User";
 #[serde(try_from = "String", into = "String")]
 pub struct Principal(Arc<str>);
 
-/// A text without a colon.
+/// Error for a principal without a colon.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0:?} is not a principal: expected type:name, such as User:alice")]
 pub struct PrincipalError(String);
 
 impl Principal {
-    /// The principal of a type, which has no colon, and a name.
+    /// Creates a principal. `kind` must not contain a colon.
     pub fn new(kind: &str, name: &str) -> Self {
         Self(format!("{kind}:{name}").into())
     }
 
-    /// The user of this name.
+    /// Creates a user principal.
     pub fn user(name: &str) -> Self {
         Self::new(USER, name)
     }
 
-    /// Who has not authenticated.
+    /// Returns the principal of unauthenticated clients.
     pub fn anonymous() -> Self {
         Self::user("ANONYMOUS")
     }
 
-    /// What is before the first colon.
+    /// Returns the type, which precedes the first colon.
     pub fn kind(&self) -> &str {
         self.parts().0
     }
 
-    /// What is after the first colon.
+    /// Returns the name, which follows the first colon.
     pub fn name(&self) -> &str {
         self.parts().1
     }
 
-    /// Type and name, as ACLs name them.
+    /// Returns the `Type:name` form used in ACLs.
     pub fn as_str(&self) -> &str {
         &self.0
     }

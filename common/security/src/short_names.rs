@@ -1,4 +1,4 @@
-//! `sasl.kerberos.principal.to.local.rules`: from the name of a Kerberos principal to the name of a user.
+//! `sasl.kerberos.principal.to.local.rules`: maps Kerberos principals to user names.
 
 use regex::Regex;
 
@@ -7,7 +7,7 @@ use crate::mapping::{MappingError, expand};
 const FORM: &str =
     r"\ARULE:\[([0-9]+):([^\]]*)\](?:\(([^)]*)\))?(?:s/([^/]*)/([^/]*)/(g)?)?/?([LU])?\z";
 
-/// Rules in Kafka's form: `RULE:[n:format](pattern)s/from/to/g/L` and `DEFAULT`. The first that applies counts.
+/// Kafka's `RULE:[n:format](pattern)s/from/to/g/L` and `DEFAULT` rules. The first match wins.
 #[derive(Debug, Clone)]
 pub struct ShortNames {
     /// `None` is `DEFAULT`.
@@ -15,19 +15,19 @@ pub struct ShortNames {
     default_realm: Option<String>,
 }
 
-/// Why a principal is no user.
+/// Error mapping a principal to a user.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NoShortName {
-    /// Kafka takes a name, or a name and a host.
+    /// The principal is neither `name` nor `name/host`.
     #[error("the name has more than two components, or one with / or @ in it")]
     Malformed,
-    /// All rules have been tried.
+    /// No rule applies.
     #[error("no rule of sasl.kerberos.principal.to.local.rules applies")]
     NoRule,
-    /// Later rules are not tried.
+    /// The result is not a simple name. Later rules are not tried.
     #[error("the rule that applies leaves / or @ in the name")]
     NotSimple,
-    /// Later rules are not tried.
+    /// A rule has an invalid reference. Later rules are not tried.
     #[error("a rule refers to a component or group that does not exist")]
     Reference,
 }
@@ -37,7 +37,7 @@ struct Rule {
     components: usize,
     format: String,
     whole: Option<Regex>,
-    /// What is replaced, by what, and whether more than once.
+    /// Pattern, replacement and global flag.
     substitution: Option<(Regex, String, bool)>,
     case: Option<char>,
 }
@@ -56,7 +56,7 @@ impl ShortNames {
         Ok(Self { rules: rules.collect::<Result<_, _>>()?, default_realm })
     }
 
-    /// The user's name for a principal.
+    /// Returns the user name for a principal.
     pub fn name_of(&self, components: &[String], realm: &str) -> Result<String, NoShortName> {
         let mut parts = vec![realm];
         parts.extend(components.iter().map(String::as_str));
@@ -117,7 +117,7 @@ fn is_simple(name: &str) -> bool {
     !name.contains(['/', '@'])
 }
 
-/// The format with a part in the place of each `$n`.
+/// Substitutes `parts` for the `$n` references in `format`.
 fn fill(format: &str, parts: &[&str]) -> Option<String> {
     let mut pieces = format.split('$');
     let mut filled = pieces.next()?.to_owned();

@@ -31,7 +31,7 @@ fn the_first_rule_that_applies_gives_the_name() {
 }
 
 #[test]
-fn a_rule_of_another_form_is_refused_with_its_number() {
+fn rejects_malformed_rule_with_its_index() {
     for rule in [
         "default",
         "DEFAULT/L",

@@ -13,7 +13,7 @@ use crate::{ConnectError, Properties, SecurityProtocol, SettingsError, Stream, t
 
 const PROTOCOL: &str = "security.protocol";
 
-/// How a client secures its connections. The default is PLAINTEXT. Clones share certificates and tokens.
+/// A client's TLS and SASL settings. Defaults to PLAINTEXT. Clones share certificates and tokens.
 #[derive(Clone, Default)]
 pub struct ClientSecurity {
     protocol: SecurityProtocol,
@@ -44,23 +44,23 @@ impl ClientSecurity {
         Ok(Self { protocol, tls: tls.map(Arc::new), login: login.map(Arc::new) })
     }
 
-    /// Whether a key is about a client's security.
+    /// Returns whether `key` is a client security setting.
     pub fn is_key(key: &str) -> bool {
         key == PROTOCOL || key.starts_with("ssl.") || key.starts_with("sasl.")
     }
 
-    /// The value of `security.protocol`.
+    /// Returns the value of `security.protocol`.
     pub fn protocol(&self) -> SecurityProtocol {
         self.protocol
     }
 
-    /// The same TLS, if any, with a login by SCRAM or PLAIN in place of this one's.
+    /// Returns a copy with the same TLS settings and these SCRAM or PLAIN credentials.
     #[must_use]
     pub fn with_password(&self, mechanism: Mechanism, user: &str, password: &str) -> Self {
         self.with_login(Login::by_password(mechanism, user, password))
     }
 
-    /// The same TLS, if any, with a login by this OAuth token in place of this one's.
+    /// Returns a copy with the same TLS settings and this OAuth token.
     #[must_use]
     pub fn with_token(&self, token: &str) -> Self {
         self.with_login(Login::by_token(token))
@@ -74,7 +74,7 @@ impl ClientSecurity {
         Self { protocol, tls: self.tls.clone(), login: Some(Arc::new(login)) }
     }
 
-    /// Does the TLS handshake with `host` and logs in, as far as the protocol has them. The caller limits the time.
+    /// Performs the TLS handshake and SASL exchange as configured. The caller must apply a timeout.
     pub async fn secure(&self, socket: TcpStream, host: &str) -> Result<Secured, ConnectError> {
         let mut stream = match &self.tls {
             Some(config) => tls::connect(config, socket, host).await?,
@@ -84,7 +84,7 @@ impl ClientSecurity {
         Ok(Secured { stream, session_lifetime })
     }
 
-    /// Begins a new session on a connection to `host` (KIP-368), and returns how long it lasts.
+    /// Reauthenticates a connection to `host` (KIP-368) and returns the session lifetime.
     pub async fn log_in_again(
         &self,
         channel: &mut impl LoginChannel,

@@ -5,18 +5,18 @@ use std::io;
 use protocol::ErrorCode;
 use rustls::{AlertDescription, CertificateError};
 
-/// Why TLS or the login failed. Make one from the error of the first read, too: with TLS 1.3 a client learns only then that
-/// its certificate was refused.
+/// A TLS or authentication failure. Also convert the first read's error, since that is where TLS
+/// 1.3 reports a rejected client certificate.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ConnectError {
-    /// The connection ended, or the broker's answer makes no sense.
+    /// The connection closed or the response was malformed.
     #[error("{0}")]
     Io(io::Error),
-    /// One side refused the other's certificate or algorithms.
+    /// One side rejected the other's certificate or algorithms.
     #[error("TLS failed: {0}")]
     Tls(String),
-    /// The broker refused the login, or did not prove that it knows the password.
+    /// The broker rejected the credentials or failed to authenticate itself.
     #[error("{}: {message}", code.name())]
     Login {
         /// Kafka's code.
@@ -24,18 +24,18 @@ pub enum ConnectError {
         /// The cause.
         message: String,
     },
-    /// There is no OAuth token to log in with.
+    /// No OAuth token could be obtained.
     #[error("no OAuth token: {reason}")]
     Token {
         /// The cause.
         reason: String,
-        /// The endpoint refused, as opposed to not answering.
+        /// Whether the endpoint rejected the request, rather than being unavailable.
         refused: bool,
     },
 }
 
 impl ConnectError {
-    /// Whether another try fails too, until credentials or settings change on one side.
+    /// Returns whether retries will fail until credentials or settings change.
     pub fn is_authentication(&self) -> bool {
         match self {
             Self::Io(_) => false,
@@ -44,7 +44,8 @@ impl ConnectError {
         }
     }
 
-    /// Says when a connection ended: a listener of another protocol just closes it.
+    /// Adds the step at which the connection closed. A listener with another protocol gives no
+    /// other hint.
     pub(crate) fn during(self, step: &str) -> Self {
         let Self::Io(error) = self else { return self };
         let words = format!("{error} during {step} (is security.protocol that of the listener?)");
@@ -73,7 +74,7 @@ impl From<io::Error> for ConnectError {
     }
 }
 
-/// What an alert says, if it is a refusal.
+/// Describes a TLS alert that indicates a rejection.
 fn meaning(alert: AlertDescription) -> Option<&'static str> {
     use AlertDescription as Alert;
     Some(match alert {

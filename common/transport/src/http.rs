@@ -1,4 +1,4 @@
-//! HTTP clients. They are made here, so that each has this crate's TLS and none depends on a provider that the process has installed.
+//! Builds HTTP clients with this crate's TLS, independent of the process-wide crypto provider.
 
 use std::sync::Arc;
 
@@ -6,12 +6,12 @@ use rustls::{ClientConfig, RootCertStore};
 
 use crate::{Properties, SettingsError};
 
-/// A client for `http://` addresses, and for `https://` with the `ssl.*` keys. It follows the changes of their files.
+/// Returns a builder for HTTP and HTTPS using the `ssl.*` keys. Changed files are reloaded.
 pub fn client(properties: &Properties) -> Result<reqwest::ClientBuilder, SettingsError> {
     crate::tls::client_config(properties).map(with_tls)
 }
 
-/// A client for `http://` addresses: it trusts no certificate.
+/// Returns a builder for plain HTTP that trusts no certificates.
 pub fn plain() -> reqwest::ClientBuilder {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let versions = ClientConfig::builder_with_provider(provider)

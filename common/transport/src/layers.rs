@@ -1,8 +1,8 @@
-//! Keys from several places, of which the later ones win: a file of defaults, a worker's config, a prefix in it.
+//! Layered settings, such as defaults, worker config and prefixed overrides. Later layers win.
 
 use crate::Properties;
 
-/// The keys that together say where one store is.
+/// Keys that specify the source of each store.
 const STORES: [&[&str]; 2] = [
     &[
         "ssl.keystore.location",
@@ -14,7 +14,8 @@ const STORES: [&[&str]; 2] = [
     &["ssl.truststore.location", "ssl.truststore.certificates", "ssl.ca.location"],
 ];
 
-/// `below` with the keys of `above`. A store of `above` replaces that of `below`, also when one is a file and the other a value.
+/// Overlays `above` on `below`. A store in `above` replaces that in `below`, whether file or
+/// inline.
 pub fn laid_over(mut below: Properties, above: Properties) -> Properties {
     for keys in STORES {
         if keys.iter().any(|key| above.contains_key(*key)) {

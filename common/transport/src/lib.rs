@@ -1,6 +1,6 @@
 //! Connections between clients and brokers, and among brokers: sockets, TLS and the SASL exchange.
 //!
-//! It must not know what the requests on a connection mean, other than those that log in.
+//! This crate must not depend on any requests other than those for authentication.
 
 mod client_security;
 mod error;

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// The values of `security.protocol`, with the numbers that a broker's registration gives them.
+/// Values of `security.protocol`, with their ids in broker registrations.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub enum SecurityProtocol {
     /// Neither encrypted nor authenticated.
@@ -19,12 +19,12 @@ pub enum SecurityProtocol {
 impl SecurityProtocol {
     const ALL: [Self; 4] = [Self::Plaintext, Self::Ssl, Self::SaslPlaintext, Self::SaslSsl];
 
-    /// The protocol of this name, in any letter case.
+    /// Parses a protocol name, ignoring case.
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|protocol| protocol.name().eq_ignore_ascii_case(name.trim()))
     }
 
-    /// Kafka's name.
+    /// Returns Kafka's name for the protocol.
     pub fn name(self) -> &'static str {
         match self {
             Self::Plaintext => "PLAINTEXT",
@@ -34,12 +34,12 @@ impl SecurityProtocol {
         }
     }
 
-    /// Whether connections are encrypted.
+    /// Returns whether connections use TLS.
     pub fn has_tls(self) -> bool {
         matches!(self, Self::Ssl | Self::SaslSsl)
     }
 
-    /// Whether clients log in by SASL.
+    /// Returns whether clients authenticate with SASL.
     pub fn has_sasl(self) -> bool {
         matches!(self, Self::SaslPlaintext | Self::SaslSsl)
     }

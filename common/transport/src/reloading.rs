@@ -10,15 +10,15 @@ use parking_lot::Mutex;
 use crate::settings::{Properties, SettingsError, value};
 use crate::store::FILE_KEYS;
 
-/// How often the files are looked at, at most.
+/// Minimum interval between file checks.
 const INTERVAL: Duration = Duration::from_secs(1);
 
 type Load<T> = fn(&Properties) -> Result<T, SettingsError>;
-/// Inode, length and time of a file. Links are followed: a Secret's volume changes by one.
+/// Inode, size and mtime. Follows symlinks, which Secret volumes swap on update.
 type Stamp = Option<(u64, u64, Option<SystemTime>)>;
 
 pub(crate) struct Reloading<T> {
-    /// What the log calls it.
+    /// Name used in log messages.
     what: &'static str,
     /// The keys that name files.
     keys: &'static [&'static str],
@@ -44,7 +44,7 @@ impl Seen {
 }
 
 impl<T> Reloading<T> {
-    /// For the stores of TLS.
+    /// Creates a reloading value for the TLS stores.
     pub(crate) fn new(properties: &Properties, load: Load<T>) -> Result<Self, SettingsError> {
         Self::of("certificates", &FILE_KEYS, properties, load)
     }
@@ -55,13 +55,13 @@ impl<T> Reloading<T> {
         properties: &Properties,
         load: Load<T>,
     ) -> Result<Self, SettingsError> {
-        // Looked at before they are read, so that a change in between is noticed.
+        // Stat before reading, so that a concurrent change is detected.
         let seen = Mutex::new(Seen::now(keys, properties));
         let current = Mutex::new(Arc::new(load(properties)?));
         Ok(Self { what, keys, properties: properties.clone(), load, current, seen })
     }
 
-    /// The newest value that could be loaded. While one caller loads, the others get the old one.
+    /// Returns the last successfully loaded value. Other callers get the old one during a reload.
     pub(crate) fn get(&self) -> Arc<T> {
         if let Some(mut seen) = self.seen.try_lock()
             && seen.at.elapsed() >= INTERVAL

@@ -6,7 +6,7 @@ use std::fmt::Display;
 /// Kafka's keys, without any prefix, and their values.
 pub type Properties = BTreeMap<String, String>;
 
-/// A key whose value cannot be used. It never shows a secret value.
+/// Error for an invalid setting. It never includes a secret value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{key}: {reason}")]
 pub struct SettingsError {
@@ -15,34 +15,34 @@ pub struct SettingsError {
 }
 
 impl SettingsError {
-    /// What is wrong with this key.
+    /// Creates an error for `key`.
     pub fn new(key: &str, reason: impl Display) -> Self {
         Self { key: key.to_owned(), reason: reason.to_string() }
     }
 
-    /// The key, without any prefix.
+    /// Returns the key, without any prefix.
     pub fn key(&self) -> &str {
         &self.key
     }
 
-    /// What is wrong with its value.
+    /// Returns why the value is invalid.
     pub fn reason(&self) -> &str {
         &self.reason
     }
 }
 
-/// The value of a key without the blanks around it, unless it is empty.
+/// Returns the trimmed value of `key`, unless it is empty.
 pub(crate) fn value<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
     properties.get(key).map(|value| value.trim()).filter(|value| !value.is_empty())
 }
 
-/// The parts of a value between its commas.
+/// Splits a comma-separated value.
 pub(crate) fn list<'a>(properties: &'a Properties, key: &str) -> Vec<&'a str> {
     let parts = value(properties, key).unwrap_or_default().split(',');
     parts.map(str::trim).filter(|part| !part.is_empty()).collect()
 }
 
-/// A value that is `true` or `false`; the default is `false`.
+/// Parses a boolean that defaults to `false`.
 pub(crate) fn flag(properties: &Properties, key: &str) -> Result<bool, SettingsError> {
     let text = value(properties, key).unwrap_or("false").to_ascii_lowercase();
     text.parse().map_err(|_| SettingsError::new(key, format!("{text:?} is not true or false")))

@@ -6,14 +6,14 @@ use std::time::Duration;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::{TcpStream, ToSocketAddrs};
 
-/// A broker whose machine is gone closes nothing. A request that waits at the broker for minutes, as JoinGroup does, learns
-/// of it only by these probes: after 25 seconds, on Linux after [`unacknowledged`].
+/// Detects a dead broker host during long requests such as JoinGroup: after 25 seconds, or on Linux
+/// after [`unacknowledged`].
 const KEEPALIVE: TcpKeepalive = TcpKeepalive::new()
     .with_time(Duration::from_secs(10))
     .with_interval(Duration::from_secs(5))
     .with_retries(3);
 
-/// Connects to `host:port`. `request_timeout` is the longest wait for an answer.
+/// Connects to `host:port`. `request_timeout` is the response timeout.
 pub async fn connect(
     address: impl ToSocketAddrs,
     request_timeout: Duration,
@@ -29,9 +29,9 @@ pub async fn connect(
     Ok(stream)
 }
 
-/// How long sent bytes may stay unacknowledged. Until they are acknowledged there are no probes, and Linux would repeat them for
-/// 15 minutes. It also ends a connection whose broker reads nothing for so long, which a slow broker may do as long as a request
-/// may take; and it counts instead of the number of probes.
+/// Returns the timeout for unacknowledged data, which suppresses keepalives and which Linux would
+/// retransmit for 15 minutes. It overrides the probe count. It also fires if the broker stops
+/// reading, which a slow one may do for a whole request timeout.
 #[cfg(target_os = "linux")]
 fn unacknowledged(request_timeout: Duration) -> Duration {
     request_timeout.clamp(Duration::from_secs(25), Duration::from_mins(15))
@@ -44,7 +44,7 @@ mod tests {
     const REQUEST: Duration = Duration::from_secs(30);
 
     #[tokio::test]
-    async fn a_broker_that_is_gone_without_a_word_is_noticed() {
+    async fn keepalive_detects_dead_broker() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
         let stream = connect(&address, REQUEST).await.unwrap();
@@ -58,7 +58,7 @@ mod tests {
 
     #[cfg(target_os = "linux")]
     #[tokio::test]
-    async fn nor_is_a_request_repeated_for_minutes_that_it_does_not_acknowledge() {
+    async fn unacknowledged_data_times_out() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
         let stream = connect(&address, REQUEST).await.unwrap();

@@ -10,12 +10,14 @@ use tokio_rustls::TlsStream;
 
 use crate::tls::ReadAhead;
 
-/// Encrypted bytes that may wait for the socket; one system call writes them.
+/// Size of the encrypted write buffer, which one system call writes.
 const UNSENT_BYTES: usize = 128 * 1024;
 
-/// A connection. **Flush after writing**: with TLS a write may return while encrypted bytes still wait for the socket.
+/// A connection. **Flush after writing**: with TLS a write may return while encrypted bytes still
+/// wait for the socket.
 ///
-/// A peer that closes the socket without ending TLS first looks like one that does: frames carry their lengths.
+/// A close without TLS shutdown is treated as a normal EOF, which is safe because frames are
+/// length-prefixed.
 #[derive(Debug)]
 pub struct Stream(Kind);
 
@@ -40,7 +42,7 @@ impl Stream {
         Self(Kind::Tls(Box::new(stream)))
     }
 
-    /// The socket, if bytes may be written to it as they are.
+    /// Returns the socket if the connection is plaintext.
     pub fn as_plain(&self) -> Option<&TcpStream> {
         match &self.0 {
             Kind::Plain(socket) => Some(socket),
@@ -48,7 +50,8 @@ impl Stream {
         }
     }
 
-    /// The socket, for its addresses and options. With TLS there may be bytes to read although the socket has none.
+    /// Returns the socket, for addresses and options. With TLS, data may be buffered although it is
+    /// not readable.
     pub fn tcp(&self) -> &TcpStream {
         match &self.0 {
             Kind::Plain(socket) => socket,

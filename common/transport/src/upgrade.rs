@@ -1,6 +1,7 @@
-//! The certificate with which this process answers an HTTP server of its cluster that asks for TLS (status 426).
+//! The client certificate used when an HTTP server in the cluster requires TLS (status 426).
 //!
-//! It belongs to the process because plugins make HTTP clients, and a plugin's configuration must not be able to name or read the key.
+//! It is process-wide because plugins create HTTP clients, and their configs must not be able to
+//! access the key.
 
 use parking_lot::Mutex;
 
@@ -9,8 +10,8 @@ use crate::{Properties, SettingsError, store};
 
 static CLIENT: Mutex<Option<reqwest::Client>> = Mutex::new(None);
 
-/// Takes the certificate and the trust store of a client of the cluster. Keys without both change nothing: the certificate is shown only
-/// to servers that the cluster's own authorities vouch for.
+/// Installs a cluster client's certificate and trust store. Does nothing unless both are set, so
+/// the certificate is presented only to servers signed by the cluster's CAs.
 pub fn use_certificate_of(properties: &Properties) -> Result<(), SettingsError> {
     if store::own_key(properties)?.is_some() && has_trust_store(properties)? {
         let builder = crate::http::client(properties)?.https_only(true);
@@ -20,7 +21,7 @@ pub fn use_certificate_of(properties: &Properties) -> Result<(), SettingsError> 
     Ok(())
 }
 
-/// A client for `https://` alone that follows no redirect, if this process has a certificate.
+/// Returns an HTTPS-only client that follows no redirects, if a certificate is installed.
 pub fn client() -> Option<reqwest::Client> {
     CLIENT.lock().clone()
 }

@@ -87,12 +87,12 @@ fn decode(resource: &DescribeAclsResource, acl: &AclDescription) -> Option<Acl> 
 }
 
 impl Admin {
-    /// The ACLs that a filter selects, as one of the brokers knows them. It may not know the latest change yet.
+    /// Returns the ACLs that match `filter` from any broker. The result may be stale.
     pub async fn describe_acls(&self, filter: &AclFilter) -> Result<Vec<Acl>, ClientError> {
         decode_all(&self.call(&describe(filter)).await?)
     }
 
-    /// The same as this broker knows them, in one try.
+    /// Returns the matching ACLs from a specific broker, without retrying.
     pub async fn describe_acls_at(
         &self,
         broker: i32,
@@ -104,7 +104,7 @@ impl Admin {
         decode_all(&self.client.call_node(broker, Lane::SHARED, &describe(filter), i16::MAX).await?)
     }
 
-    /// Creates ACLs; one that exists is no error. Where one is refused, the others may have been created.
+    /// Creates ACLs, ignoring existing ones. If one is rejected, others may still be created.
     pub async fn create_acls(&self, acls: &[Acl]) -> Result<(), ClientError> {
         let request = CreateAclsRequest { creations: acls.iter().map(encode).collect() };
         let results = self.call(&request).await?.results;
@@ -133,7 +133,8 @@ impl Admin {
         Ok(())
     }
 
-    /// The iterations of each credential of these users, by user; of all users if `users` is empty. A user without credentials is left out.
+    /// Returns the iteration count of each credential by user, for all users if `users` is empty.
+    /// Omits users without credentials.
     pub async fn describe_scram_credentials(
         &self,
         users: &[&str],
@@ -179,7 +180,7 @@ impl Admin {
         .await
     }
 
-    /// Removes a user's credential for one mechanism. It is no error if the user has none.
+    /// Deletes a user's credential for one mechanism. Succeeds if there is none.
     pub async fn delete_scram_credential(&self, user: &str, hash: Hash) -> Result<(), ClientError> {
         let deletions =
             vec![ScramCredentialDeletion { name: Str::copy(user), mechanism: hash.code() }];
@@ -199,7 +200,7 @@ impl Admin {
         Ok(ApiError::check_with(result.error_code, result.error_message.as_ref())?)
     }
 
-    /// The quotas of the entities that a filter selects, by Kafka's keys. Entities of types that this client does not know are left out.
+    /// Returns the quotas of matching entities by Kafka key. Omits unknown entity types.
     pub async fn describe_quotas(
         &self,
         filter: &Filter,
@@ -223,7 +224,7 @@ impl Admin {
         Ok(entries.collect())
     }
 
-    /// Changes quotas of one entity, all or none. `None` removes a quota; those that are not named stay.
+    /// Atomically alters an entity's quotas. `None` removes a quota. Unlisted quotas are unchanged.
     pub async fn alter_quotas(
         &self,
         entity: &Entity,
@@ -245,7 +246,7 @@ impl Admin {
         Ok(ApiError::check_with(result.error_code, result.error_message.as_ref())?)
     }
 
-    /// The quotas that are set for a user itself, whatever its client id.
+    /// Returns the user-level quotas, which apply to any client id.
     pub async fn user_quotas(&self, user: &str) -> Result<BTreeMap<String, f64>, ClientError> {
         let entity = Entity::user(user);
         let mut found = self.describe_quotas(&Filter::exactly(&entity)).await?;

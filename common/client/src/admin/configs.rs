@@ -29,11 +29,11 @@ const DELETE: i8 = 1;
 pub struct ConfigEntry {
     /// Kafka's key.
     pub name: String,
-    /// Its value; `None` when it is secret.
+    /// The value, or `None` if it is sensitive.
     pub value: Option<String>,
-    /// Where the value comes from, as Kafka numbers it: 1 the topic, 2 to 4 the broker, 5 the default.
+    /// Kafka's config source: 1 topic, 2 to 4 broker, 5 default.
     pub source: i8,
-    /// Whether nobody has set it.
+    /// Whether the value is the default.
     pub is_default: bool,
     /// Whether it cannot be changed.
     pub read_only: bool,
@@ -42,7 +42,7 @@ pub struct ConfigEntry {
 }
 
 impl ConfigEntry {
-    /// Whether it is set for the topic itself.
+    /// Returns whether this is a topic-level override.
     pub fn is_of_topic(&self) -> bool {
         self.source == SOURCE_TOPIC
     }
@@ -54,14 +54,14 @@ pub type TopicConfigs = Vec<ConfigEntry>;
 /// A change of one config.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ConfigOp {
-    /// To a value.
+    /// Sets the value.
     Set(String),
-    /// Back to the default.
+    /// Resets the value to the default.
     Delete,
 }
 
 impl Admin {
-    /// Every config of some topics, in the order of their names.
+    /// Returns all configs of the given topics, in request order.
     pub async fn describe_topic_configs(
         &self,
         topics: &[String],
@@ -83,7 +83,7 @@ impl Admin {
             .collect())
     }
 
-    /// Changes configs of one topic, all or none.
+    /// Atomically alters the configs of a topic.
     pub async fn alter_topic_configs(
         &self,
         topic: &str,
@@ -92,7 +92,7 @@ impl Admin {
         self.alter_configs(TOPIC, topic, changes).await
     }
 
-    /// Changes configs of one group, all or none. The group need not exist.
+    /// Atomically alters the configs of a group, which need not exist.
     pub async fn alter_group_configs(
         &self,
         group: &str,
@@ -101,7 +101,7 @@ impl Admin {
         self.alter_configs(GROUP, group, changes).await
     }
 
-    /// The dynamic defaults of all brokers; those with secret values are left out.
+    /// Returns the cluster-wide dynamic broker defaults, excluding sensitive ones.
     pub async fn default_broker_configs(&self) -> Result<BTreeMap<String, String>, ClientError> {
         let resource = DescribeConfigsResource {
             resource_type: BROKER,
@@ -114,7 +114,7 @@ impl Admin {
         Ok(entries.into_iter().filter_map(|entry| Some((entry.name, entry.value?))).collect())
     }
 
-    /// Changes dynamic defaults of all brokers, all or none.
+    /// Atomically alters the cluster-wide dynamic broker defaults.
     pub async fn alter_default_broker_configs(
         &self,
         changes: Vec<(String, ConfigOp)>,

@@ -1,4 +1,4 @@
-//! Groups whose coordinator assigns the partitions (KIP-848), in the form of the others.
+//! Describes KIP-848 consumer groups in the same form as classic groups.
 
 use protocol::messages::ConsumerGroupDescribeRequest;
 use protocol::messages::consumer_group_describe_response::{DescribedGroup, Member};
@@ -9,7 +9,7 @@ use crate::consumer::encode_assignment;
 use crate::group::coordinator::Coordinator;
 use crate::{ApiError, CallError, ClientError, TopicPartition};
 
-/// The group, if the coordinator knows such groups.
+/// Describes the group, if the coordinator supports consumer groups.
 pub(super) async fn describe(
     coordinator: &Coordinator,
 ) -> Result<Option<GroupDescription>, ClientError> {

@@ -1,4 +1,4 @@
-//! Groups as an administrator sees them.
+//! Group administration.
 
 use std::collections::BTreeMap;
 
@@ -11,50 +11,52 @@ use crate::cluster::{Lane, Retry};
 use crate::group::coordinator::Coordinator;
 use crate::{ApiError, ClientError};
 
-/// A group that exists.
+/// An entry in the list of groups.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GroupListing {
-    /// Its id.
+    /// Group id.
     pub group_id: String,
-    /// The kind of its members, such as `consumer`; empty when it only has offsets.
+    /// Protocol type, such as `consumer`. Empty if the group only stores offsets.
     pub protocol_type: String,
-    /// Kafka's name of its state; empty when the broker is too old to tell.
+    /// Group state. Empty if the broker is too old to report it.
     pub state: String,
 }
 
 /// A group with its members.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GroupDescription {
-    /// Its id.
+    /// Group id.
     pub group_id: String,
-    /// Kafka's name of its state: `Stable`, `Empty`, `Dead`, `PreparingRebalance` and `CompletingRebalance`, or `Assigning` and
-    /// `Reconciling` where the coordinator assigns, and `NotReady` for a streams group that cannot run its tasks.
+    /// Group state: `Stable`, `Empty`, `Dead`, `PreparingRebalance` or `CompletingRebalance`.
+    /// Server-side assignment adds `Assigning` and `Reconciling`, and a streams group that cannot
+    /// run its tasks is `NotReady`.
     pub state: String,
-    /// The kind of its members.
+    /// Protocol type, such as `consumer`.
     pub protocol_type: String,
     /// The protocol that its members agreed on.
     pub protocol: String,
-    /// Its members.
+    /// Members of the group.
     pub members: Vec<GroupMemberDescription>,
 }
 
 /// A member of a group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GroupMemberDescription {
-    /// Given by the coordinator.
+    /// Member id assigned by the coordinator.
     pub member_id: String,
-    /// The member's own lasting name.
+    /// Instance id of a static member.
     pub instance_id: Option<String>,
-    /// Its client id.
+    /// Client id.
     pub client_id: String,
-    /// Where it comes from.
+    /// Client host.
     pub client_host: String,
-    /// What was assigned to it, in the protocol's own form. In a streams group it is a consumer's: the inputs of its active tasks.
+    /// Protocol-specific assignment. For a streams group, the inputs of the active tasks, encoded
+    /// as a consumer assignment.
     pub assignment: Bytes,
 }
 
 impl Admin {
-    /// Every group, by id.
+    /// Lists all groups, sorted by id.
     pub async fn list_groups(&self) -> Result<Vec<GroupListing>, ClientError> {
         // Each broker knows the groups that it coordinates.
         let brokers = self.describe_cluster().await?.brokers;
@@ -77,7 +79,8 @@ impl Admin {
         Ok(groups.into_values().collect())
     }
 
-    /// One group. A group that does not exist is `Dead`, or `GROUP_ID_NOT_FOUND`, as the broker's version has it.
+    /// Describes a group. A missing group is `Dead` or `GROUP_ID_NOT_FOUND`, depending on the
+    /// broker version.
     pub async fn describe_group(&self, group: &str) -> Result<GroupDescription, ClientError> {
         let coordinator = Coordinator::new(&self.client, group);
         let mut retry = Retry::new(&self.client);
@@ -102,7 +105,7 @@ impl Admin {
     }
 }
 
-/// The group, whoever assigns in it.
+/// Describes a group of any protocol.
 async fn describe_any(coordinator: &Coordinator) -> Result<GroupDescription, ClientError> {
     let classic = describe_once(coordinator).await;
     let is_missing = match &classic {
@@ -118,7 +121,7 @@ async fn describe_any(coordinator: &Coordinator) -> Result<GroupDescription, Cli
     streams_group::describe(coordinator).await.or_else(none_if_missing)?.map_or(classic, Ok)
 }
 
-/// A cluster in which a protocol's feature is off has no group of that protocol either.
+/// Maps a missing group, or a disabled group protocol, to `None`.
 fn none_if_missing(error: ClientError) -> Result<Option<GroupDescription>, ClientError> {
     match error.code() {
         Some(ErrorCode::GROUP_ID_NOT_FOUND | ErrorCode::UNSUPPORTED_VERSION) => Ok(None),

@@ -1,8 +1,8 @@
-//! Topics, configs, offsets and groups, as an administrator sees and changes them.
+//! Administration of topics, configs, offsets and groups.
 //!
-//! Requests that the caller builds, for what the other methods do not offer.
+//! Raw requests for operations without a dedicated method.
 //!
-//! Whether a cluster serves transactions.
+//! Detection of transaction support.
 
 mod access;
 pub(crate) mod configs;
@@ -31,19 +31,19 @@ pub struct Admin {
     client: Client,
 }
 
-/// The cluster as a whole.
+/// Description of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClusterDescription {
-    /// Its id.
+    /// Cluster id.
     pub cluster_id: Option<String>,
-    /// The broker that takes administrative requests; -1 when not known.
+    /// Broker that handles admin requests, or -1 if unknown.
     pub controller_id: i32,
-    /// Its brokers, by id.
+    /// Brokers, sorted by id.
     pub brokers: Vec<Node>,
 }
 
 impl GroupMemberDescription {
-    /// The partitions of a consumer; none if its assignment has another form.
+    /// Returns the assigned partitions. Empty unless the assignment is in the consumer format.
     pub fn assigned_partitions(&self) -> Vec<TopicPartition> {
         decode_assignment(&self.assignment).unwrap_or_default()
     }
@@ -54,7 +54,7 @@ impl Admin {
         Self { client }
     }
 
-    /// A request to whichever broker answers, tried again while that may help.
+    /// Sends a request to any broker and retries on retriable errors.
     async fn call<R: Request>(&self, request: &R) -> Result<R::Response, ClientError> {
         let mut retry = Retry::new(&self.client);
         loop {
@@ -65,7 +65,7 @@ impl Admin {
         }
     }
 
-    /// The cluster's id and brokers.
+    /// Returns the cluster's id and brokers.
     pub async fn describe_cluster(&self) -> Result<ClusterDescription, ClientError> {
         let request = protocol::messages::MetadataRequest {
             topics: Some(Vec::new()),
@@ -91,13 +91,13 @@ impl Admin {
         })
     }
 
-    /// The broker that coordinates a group.
+    /// Returns the id of a group's coordinator.
     pub async fn coordinator_of(&self, group: &str) -> Result<i32, ClientError> {
         self.client.coordinator(Coordinated::Group, group).await
     }
 
-    /// Sends a request to this broker, or to whichever answers. It is sent again after a failed connection; the error codes in the
-    /// response are not looked at.
+    /// Sends a request to the given broker, or to any. Retries on connection failures but does not
+    /// inspect response error codes.
     pub async fn request<R: Request>(
         &self,
         broker: Option<i32>,
@@ -117,8 +117,9 @@ impl Admin {
         }
     }
 
-    /// Why the brokers serve no transactions with this id, if they say so: they have none, their feature `transaction.version` was never
-    /// raised, or the id is not allowed. A coordinator that is only away is waited for.
+    /// Returns the error, if any, with which brokers reject this transactional id: transactions are
+    /// unsupported, `transaction.version` is not enabled, or the id is unauthorized. Retries while
+    /// the coordinator is unavailable.
     pub async fn refusal_of_transactions(
         &self,
         transactional_id: &str,
@@ -136,7 +137,7 @@ impl Admin {
 
 fn is_refusal(error: &ApiError) -> bool {
     match error.code {
-        // Release 0.1 answers with the first.
+        // Release 0.1 returns INVALID_REQUEST.
         ErrorCode::INVALID_REQUEST | ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED => true,
         ErrorCode::COORDINATOR_NOT_AVAILABLE => {
             error.message.as_ref().is_some_and(|text| text.contains("transaction.version"))
@@ -150,7 +151,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_coordinator_that_is_away_is_no_refusal() {
+    fn unavailable_coordinator_is_not_a_rejection() {
         assert!(!is_refusal(&ApiError::new(ErrorCode::COORDINATOR_NOT_AVAILABLE)));
         assert!(is_refusal(&ApiError::new(ErrorCode::INVALID_REQUEST)));
     }

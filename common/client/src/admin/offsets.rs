@@ -14,16 +14,16 @@ use crate::group::{Identity, offsets};
 use crate::types::by_topic;
 use crate::{ApiError, ClientError, TopicPartition};
 
-/// Which offset of a partition is asked for.
+/// The offset to look up in a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OffsetSpec {
-    /// The first that exists.
+    /// The log start offset.
     Earliest,
     /// The end: the offset of the next record.
     Latest,
-    /// That of the record with the latest timestamp.
+    /// The offset of the record with the largest timestamp.
     MaxTimestamp,
-    /// That of the first record with this timestamp or a later one (milliseconds since 1970); -1 when there is none.
+    /// The first offset with at least this timestamp (milliseconds since the Unix epoch), or -1.
     Timestamp(i64),
 }
 
@@ -38,29 +38,29 @@ impl OffsetSpec {
     }
 }
 
-/// An offset that was asked for.
+/// Result of an offset lookup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListedOffset {
     /// The offset; -1 when there is none.
     pub offset: i64,
-    /// Timestamp of its record, milliseconds since 1970; -1 when the question was not about time.
+    /// Record timestamp in milliseconds since the Unix epoch. -1 unless looked up by time.
     pub timestamp_ms: i64,
 }
 
-/// An offset that was asked for, and its leader epoch.
+/// Result of an offset lookup, with the leader epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct OffsetWithEpoch {
     /// The offset; -1 when there is none.
     pub offset: i64,
-    /// Timestamp of its record, milliseconds since 1970; -1 when the question was not about time.
+    /// Record timestamp in milliseconds since the Unix epoch. -1 unless looked up by time.
     pub timestamp_ms: i64,
-    /// Leader epoch of the record there, or of the next one; -1 when the broker does not say.
+    /// Leader epoch of the record at or after the offset, or -1 if not reported.
     pub leader_epoch: i32,
 }
 
 impl Admin {
-    /// Offsets of partitions, in the order of the questions.
+    /// Looks up partition offsets. Results are in request order.
     pub async fn list_offsets(
         &self,
         wanted: &[(TopicPartition, OffsetSpec)],
@@ -82,8 +82,8 @@ impl Admin {
         self.client.offsets_at(&wanted, 0).await
     }
 
-    /// The offset behind the last record of a partition that was written under `leader_epoch` or an earlier one; -1 when its
-    /// log has not come to that epoch. An offset below that of a record which was read under the epoch means that the record is lost.
+    /// Returns the end offset of `leader_epoch`, or of the latest earlier epoch, or -1 if the log
+    /// has not reached it. Records read in that epoch beyond this offset have been lost.
     pub async fn end_of_epoch(
         &self,
         partition: &TopicPartition,
@@ -92,7 +92,7 @@ impl Admin {
         self.client.end_of_epoch_now(partition, leader_epoch).await
     }
 
-    /// All offsets that a group has committed.
+    /// Returns all committed offsets of a group.
     pub async fn committed_offsets(
         &self,
         group: &str,
@@ -119,7 +119,7 @@ impl Admin {
         commit(&coordinator, &Identity::NOBODY, None, positions).await
     }
 
-    /// Deletes the records of partitions that lie before an offset (-1: all). Returns the partitions' new first offsets.
+    /// Deletes the records before each offset (-1 for all). Returns the new log start offsets.
     pub async fn delete_records(
         &self,
         before: &[(TopicPartition, i64)],
@@ -129,7 +129,7 @@ impl Admin {
             let leader = self.client.leader(&wanted.0).await?;
             by_leader.entry(leader).or_default().push(wanted);
         }
-        // A leader answers when its followers have deleted them, too: other requests must not wait for that.
+        // The leader waits for its followers, which must not block other requests.
         let lane = self.client.new_lane();
         let deleted = self.delete_at_leaders(lane, by_leader).await;
         self.client.close_lane(lane);

@@ -1,4 +1,4 @@
-//! Voters of the metadata quorum, as an administrator sees, adds and removes them (KIP-853).
+//! Administration of metadata quorum voters (KIP-853).
 
 use protocol::messages::describe_quorum_request::{PartitionData, TopicData};
 use protocol::messages::describe_quorum_response::ReplicaState;
@@ -13,15 +13,14 @@ use crate::{ApiError, ClientError};
 /// Kafka's name of the metadata log as a topic; it has one partition.
 const METADATA_TOPIC: &str = "__cluster_metadata";
 
-/// Longest time that the controller may take for a change of the voters, in milliseconds.
 const CHANGE_TIMEOUT_MS: i32 = 5_000;
 
-/// A node that votes or should vote.
+/// A current or prospective voter.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RaftVoter {
     /// Node id.
     pub id: i32,
-    /// Id of its data folder: a node with an empty disk is another voter.
+    /// Data directory id. A node with a new disk is a different voter.
     pub directory_id: Uuid,
 }
 
@@ -43,7 +42,8 @@ pub struct QuorumDescription {
 }
 
 impl Admin {
-    /// Who leads the metadata quorum, who votes, who follows. Brokers before Kafka 3.9 do not say which data folders they have.
+    /// Returns the quorum's leader, voters and observers. Brokers before Kafka 3.9 report no
+    /// directory ids.
     pub async fn describe_metadata_quorum(&self) -> Result<QuorumDescription, ClientError> {
         let partitions = vec![PartitionData { partition_index: 0 }];
         let topic = TopicData { topic_name: Str::from(METADATA_TOPIC), partitions };
@@ -60,7 +60,7 @@ impl Admin {
         })
     }
 
-    /// Makes an observer of the metadata quorum a voter, which others reach at `host:port`.
+    /// Promotes an observer, reachable at `host:port`, to a voter.
     pub async fn add_raft_voter(
         &self,
         voter: &RaftVoter,
@@ -73,7 +73,7 @@ impl Admin {
             port,
         };
         let request = AddRaftVoterRequest {
-            // Whichever cluster answers: the client knows it by its address.
+            // The client identifies the cluster by address only.
             cluster_id: None,
             timeout_ms: CHANGE_TIMEOUT_MS,
             voter_id: voter.id,

@@ -1,4 +1,4 @@
-//! Groups whose coordinator assigns the tasks of Kafka Streams (KIP-1071), in the form of the others.
+//! Describes KIP-1071 streams groups in the same form as classic groups.
 
 use protocol::messages::StreamsGroupDescribeRequest;
 use protocol::messages::streams_group_describe_response::{Member, Subtopology};
@@ -11,7 +11,7 @@ use crate::group::heartbeats::streams;
 use crate::{ApiError, CallError, ClientError, TopicPartition};
 
 impl Admin {
-    /// Takes a member out of a streams group, with one attempt. It must run no tasks any more.
+    /// Removes a member from a streams group, without retrying. Its tasks must have stopped.
     pub async fn remove_streams_member(
         &self,
         group: &str,
@@ -21,7 +21,7 @@ impl Admin {
     }
 }
 
-/// The group, if the coordinator knows such groups.
+/// Describes the group, if the coordinator supports streams groups.
 pub(super) async fn describe(
     coordinator: &Coordinator,
 ) -> Result<Option<GroupDescription>, ClientError> {

@@ -1,8 +1,8 @@
 //! Creating, describing and growing topics.
 //!
-//! Deleting topics, once each: whoever creates a topic again under the name of a deleted one keeps it.
+//! Topic deletion. A retry never deletes a topic that was recreated under the same name.
 //!
-//! How large partitions are.
+//! Partition sizes.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -28,79 +28,80 @@ const FIRST_DELETE_BY_STATE: i16 = 6;
 /// A topic to be created.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewTopic {
-    /// Its name.
+    /// Topic name.
     pub name: String,
     /// Number of partitions; -1 for the broker's default.
     pub partitions: i32,
-    /// Number of replicas of each; -1 for the broker's default.
+    /// Replication factor, or -1 for the broker's default.
     pub replication_factor: i16,
     /// Configs that differ from the broker's defaults, by Kafka's keys.
     pub configs: BTreeMap<String, String>,
 }
 
 impl NewTopic {
-    /// A topic with the broker's defaults.
+    /// Creates a topic specification with the broker's defaults.
     pub fn new(name: impl Into<String>) -> Self {
         Self { name: name.into(), partitions: -1, replication_factor: -1, configs: BTreeMap::new() }
     }
 
-    /// The same with a number of partitions.
+    /// Sets the number of partitions.
     pub fn with_partitions(mut self, partitions: i32) -> Self {
         self.partitions = partitions;
         self
     }
 
-    /// The same with a config.
+    /// Adds a topic config.
     pub fn with_config(mut self, key: impl Into<String>, value: impl Into<String>) -> Self {
         self.configs.insert(key.into(), value.into());
         self
     }
 }
 
-/// A topic, or why it cannot be described.
+/// Description of a topic, or the error describing it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TopicDescription {
-    /// Its name.
+    /// Topic name.
     pub name: String,
-    /// Its id; zero when the broker is too old to tell.
+    /// Topic id. Zero if the broker does not support ids.
     pub topic_id: Uuid,
-    /// Whether it is one of Kafka's own.
+    /// Whether this is an internal topic.
     pub is_internal: bool,
-    /// Its partitions, by number.
+    /// Partitions, ordered by index.
     pub partitions: Vec<PartitionInfo>,
-    /// Set when the topic cannot be described; `UNKNOWN_TOPIC_OR_PARTITION` when there is none of that name.
+    /// Set when the topic cannot be described; `UNKNOWN_TOPIC_OR_PARTITION` when there is none of
+    /// that name.
     pub error: Option<ApiError>,
 }
 
 /// A partition of a topic.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PartitionInfo {
-    /// Its number.
+    /// Partition index.
     pub id: i32,
-    /// The broker that leads it; negative when there is none.
+    /// Leader id. Negative if there is no leader.
     pub leader: i32,
     /// Epoch of the leader; -1 when not known.
     pub leader_epoch: i32,
-    /// Brokers that hold it.
+    /// Assigned replicas.
     pub replicas: Vec<i32>,
-    /// Brokers that hold all of it.
+    /// In-sync replicas.
     pub isr: Vec<i32>,
-    /// Brokers that hold it but are down.
+    /// Offline replicas.
     pub offline: Vec<i32>,
 }
 
-/// A topic that exists.
+/// An entry in the list of topics.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TopicListing {
-    /// Its name.
+    /// Topic name.
     pub name: String,
-    /// Its id.
+    /// Topic id.
     pub topic_id: Uuid,
-    /// Whether it is one of Kafka's own.
+    /// Whether this is an internal topic.
     pub is_internal: bool,
 }
 
-/// What became of each topic of a request.
+/// Per-topic results of a request.
 pub(super) type PerTopic = Vec<(String, Result<(), ApiError>)>;
 
 fn describe(topic: MetadataResponseTopic) -> TopicDescription {
@@ -126,7 +127,7 @@ fn describe(topic: MetadataResponseTopic) -> TopicDescription {
     }
 }
 
-/// What became of a topic. One that is not there any more under its id was deleted by an earlier try.
+/// Returns a topic's result. An unknown id means that an earlier attempt deleted it.
 fn outcome(
     result: &DeletableTopicResult,
     names: &[String],
@@ -149,7 +150,7 @@ impl Admin {
         i32::try_from(self.client.config().request_timeout_ms).unwrap_or(i32::MAX)
     }
 
-    /// Creates topics; one that exists already is an error of its own (`TOPIC_ALREADY_EXISTS`).
+    /// Creates topics. An existing topic yields a per-topic `TOPIC_ALREADY_EXISTS`.
     pub async fn create_topics(&self, topics: Vec<NewTopic>) -> Result<PerTopic, ClientError> {
         let creatable = |topic: NewTopic| CreatableTopic {
             name: topic.name.into(),
@@ -188,7 +189,7 @@ impl Admin {
         let topic = |(name, count): &(String, i32)| CreatePartitionsTopic {
             name: name.into(),
             count: *count,
-            // Kafka's default is an empty list, which would mean placement by hand.
+            // Kafka's default, an empty list, would mean manual assignment.
             assignments: None,
         };
         let request = CreatePartitionsRequest {
@@ -206,7 +207,7 @@ impl Admin {
             .collect())
     }
 
-    /// Tries again while every part says that the controller is elsewhere or not there yet.
+    /// Retries while all results report that the controller has moved or is unavailable.
     async fn call_until<R: protocol::Request>(
         &self,
         request: &R,
@@ -226,7 +227,7 @@ impl Admin {
         }
     }
 
-    /// Every topic that exists, by name.
+    /// Lists all topics, sorted by name.
     pub async fn list_topics(&self) -> Result<Vec<TopicListing>, ClientError> {
         let mut listed: Vec<TopicListing> = self
             .topic_metadata(None)
@@ -242,7 +243,7 @@ impl Admin {
         Ok(listed)
     }
 
-    /// Describes topics by name, in the order of the names. It does not create any.
+    /// Describes topics in request order, without auto-creating them.
     pub async fn describe_topics(
         &self,
         names: &[String],
@@ -283,7 +284,7 @@ impl Admin {
     pub async fn delete_topics(&self, names: &[String]) -> Result<PerTopic, ClientError> {
         let described = self.describe_topics(names).await?;
         let ids: Vec<Uuid> = described.into_iter().map(|topic| topic.topic_id).collect();
-        // The first request takes the names: a broker that lags behind may know the id of an earlier topic.
+        // Delete by name first: a lagging broker may report the id of an earlier topic.
         let mut known = vec![Uuid::ZERO; names.len()];
         let mut retry = Retry::new(&self.client);
         loop {
@@ -292,12 +293,12 @@ impl Admin {
                 Err(e) => e,
             };
             retry.again(error).await?;
-            // The topics may be deleted already, and others may have their names.
+            // The topics may already have been deleted and recreated.
             known.clone_from(&ids);
         }
     }
 
-    /// One try: by the ids that are not zero, else by name.
+    /// Makes one attempt, by id if non-zero and otherwise by name.
     async fn delete_topics_once(
         &self,
         names: &[String],
@@ -321,8 +322,8 @@ impl Admin {
         Ok(response.responses.iter().map(|result| outcome(result, names, ids)).collect())
     }
 
-    /// Bytes of every partition, as the largest of its replicas has them (DescribeLogDirs). Each broker knows its own, so
-    /// each is asked.
+    /// Returns the size in bytes of each partition's largest replica. Sends DescribeLogDirs to
+    /// every broker.
     pub async fn partition_sizes(&self) -> Result<HashMap<TopicPartition, u64>, ClientError> {
         let mut sizes = HashMap::new();
         for broker in self.describe_cluster().await?.brokers {

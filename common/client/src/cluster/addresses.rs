@@ -1,10 +1,9 @@
-//! Which broker is asked what all of them know.
+//! Broker selection for requests that any broker can serve.
 
 use super::Snapshot;
 
-/// The addresses of a cluster's brokers, in the order in which they are tried: an open connection is better than a new one.
-/// `outdated` is a broker whose metadata is known to be old: it comes last, and before it the bootstrap addresses, since any of
-/// them may be its own.
+/// Returns broker addresses in order of preference, open connections first. `outdated`, a broker
+/// with stale metadata, comes last, preceded by the bootstrap addresses, which may point to it.
 pub(super) fn in_order(
     snapshot: &Snapshot,
     bootstrap: &[String],
@@ -50,7 +49,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_whose_metadata_is_old_is_tried_last_though_its_connection_is_open() {
+    fn broker_with_stale_metadata_is_tried_last() {
         // A bootstrap address may be any broker's.
         let bootstrap = ["any:9092".to_owned()];
         let addresses = in_order(&snapshot(), &bootstrap, Some(1), |address| address != "b2:9092");

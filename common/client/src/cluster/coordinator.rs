@@ -6,7 +6,7 @@ use protocol::{ErrorCode, Str};
 use super::{Client, Retry};
 use crate::{ApiError, ClientError};
 
-/// What a coordinator is in charge of. The values are the key types of `FindCoordinator`.
+/// Coordinator type. The values are the key types of `FindCoordinator`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Coordinated {
     /// A group, known by its id.
@@ -16,7 +16,7 @@ pub(crate) enum Coordinated {
 }
 
 impl Client {
-    /// The broker that coordinates what has this id, trying again while there is none.
+    /// Finds the coordinator for an id, retrying while none is available.
     pub(crate) async fn coordinator(
         &self,
         kind: Coordinated,
@@ -39,7 +39,7 @@ impl Client {
         let connection = self.any_connection().await?;
         let version = connection.version(protocol::ApiKey::FindCoordinator).unwrap_or(0);
         let (key, key_type) = (Str::copy(id), kind as i8);
-        // From version 4 on several coordinators can be asked for at once.
+        // Version 4 introduced batched lookups.
         let request = if version >= 4 {
             FindCoordinatorRequest { key_type, coordinator_keys: vec![key], ..Default::default() }
         } else {
@@ -61,7 +61,7 @@ impl Client {
                 .map_err(named)?;
             response.node_id
         };
-        // It may be a broker that has come back under another address.
+        // The broker may have restarted with a new address.
         self.fetch_metadata(Some(&[]), false).await?;
         Ok(node)
     }

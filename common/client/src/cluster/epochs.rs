@@ -1,4 +1,4 @@
-//! Where a leader epoch ends in a partition's log (OffsetForLeaderEpoch, KIP-320): whether what was read is still there.
+//! Log truncation detection with OffsetForLeaderEpoch (KIP-320).
 
 use protocol::messages::OffsetForLeaderEpochRequest;
 use protocol::messages::offset_for_leader_epoch_request::{
@@ -9,7 +9,7 @@ use super::{Client, Lane, Retry};
 use crate::{ApiError, ClientError, TopicPartition};
 
 impl Client {
-    /// As [`Client::end_of_epoch`], of whoever leads the partition now; tries again what may be tried again.
+    /// Like [`Client::end_of_epoch`], but finds the current leader and retries.
     pub(crate) async fn end_of_epoch_now(
         &self,
         partition: &TopicPartition,
@@ -32,8 +32,8 @@ impl Client {
         }
     }
 
-    /// The offset behind the last record of `epoch`, or of the latest epoch before it, in the log of a partition's
-    /// leader, which leads under `leader_epoch`; -1 when its log knows of none. Asked once.
+    /// Asks the leader at `leader_epoch` for the end offset of `epoch` or the latest earlier epoch.
+    /// Returns -1 if there is none. Does not retry.
     pub(crate) async fn end_of_epoch(
         &self,
         partition: &TopicPartition,

@@ -1,4 +1,4 @@
-//! What the client knows about the cluster.
+//! Cluster metadata cache.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -17,13 +17,13 @@ use crate::{ApiError, ClientError, Connection, TopicPartition};
 /// A broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Node {
-    /// Its id.
+    /// Node id.
     pub id: i32,
-    /// Host it is reached at.
+    /// Advertised host.
     pub host: String,
-    /// Port it is reached at.
+    /// Advertised port.
     pub port: i32,
-    /// Its rack.
+    /// Rack of the broker.
     pub rack: Option<String>,
 }
 
@@ -37,60 +37,60 @@ impl Node {
     }
 }
 
-/// A topic as the cluster's metadata describes it.
+/// Metadata of a topic.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TopicMetadata {
-    /// Its name.
+    /// Topic name.
     pub name: Str,
-    /// Its id; zero when the broker is too old to tell.
+    /// Topic id. Zero if the broker does not support ids.
     pub id: Uuid,
     /// Whether it is internal, such as `__consumer_offsets`.
     pub internal: bool,
-    /// Its partitions, in the order of their numbers.
+    /// Partitions, ordered by index.
     pub partitions: Vec<PartitionMetadata>,
 }
 
-/// A partition as the cluster's metadata describes it.
+/// Metadata of a partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PartitionMetadata {
-    /// Its number.
+    /// Partition index.
     pub id: i32,
-    /// The broker that leads it; negative when there is none.
+    /// Leader id. Negative if there is no leader.
     pub leader: i32,
     /// Epoch of the leader; -1 when not known.
     pub leader_epoch: i32,
-    /// Brokers that hold it.
+    /// Assigned replicas.
     pub replicas: Vec<i32>,
-    /// Brokers that hold all of it.
+    /// In-sync replicas.
     pub isr: Vec<i32>,
-    /// Brokers that hold it but are down.
+    /// Offline replicas.
     pub offline: Vec<i32>,
 }
 
-/// Who leads a partition, as a broker has said.
+/// A partition's leader, as reported by a broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Leadership {
-    /// The topic that the partition belongs to; zero when the broker is too old to tell.
+    /// Topic id. Zero if the broker does not support ids.
     pub(crate) topic_id: Uuid,
     /// The broker that leads it, if there is one.
     pub(crate) leader: Option<i32>,
     /// Epoch of the leader; -1 when not known.
     pub(crate) epoch: i32,
-    /// When the answer came.
+    /// Time of the metadata response.
     pub(crate) fetched: Instant,
 }
 
-/// Everything known at one time. Never changes; a refresh makes a new one.
+/// Immutable metadata snapshot, replaced on each refresh.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Snapshot {
     pub(crate) nodes: HashMap<i32, Node>,
     pub(crate) topics: HashMap<Str, Arc<TopicMetadata>>,
-    /// When each topic's part was fetched.
+    /// Fetch time of each topic.
     fetched: HashMap<Str, Instant>,
 }
 
 impl Snapshot {
-    /// One topic, as a broker has described it at this time.
+    /// Creates a snapshot of one topic fetched at `at`.
     #[cfg(test)]
     pub(crate) fn of_topic(topic: TopicMetadata, at: Instant) -> Self {
         let fetched = [(topic.name.clone(), at)].into();
@@ -111,14 +111,13 @@ impl Snapshot {
         topic.partitions.iter().find(|p| p.id == partition.partition)
     }
 
-    /// The broker that leads a partition.
     pub(crate) fn leader(&self, partition: &TopicPartition) -> Option<i32> {
         self.partition(partition).map(|p| p.leader).filter(|leader| *leader >= 0)
     }
 
-    /// If the partition is missing because the name belongs to another topic than the one with this id: when a broker said so.
-    /// A topic itself loses no partition: a broker that does not name one of them lags behind. The other topic may be the
-    /// later one, or an earlier one that a broker still names.
+    /// Returns the fetch time if the partition is missing and its topic has a different id. That
+    /// topic may be newer or, from a lagging broker, older. With the same id, a missing partition
+    /// only means stale metadata, because topics never shrink.
     pub(crate) fn lacks_since_other_topic(
         &self,
         partition: &TopicPartition,
@@ -129,7 +128,7 @@ impl Snapshot {
         said.filter(|_| self.partition(partition).is_none())
     }
 
-    /// The leader of a partition, with the topic that this is about; `None` when the partition is not known.
+    /// Returns the partition's leader and topic id, or `None` if it is unknown.
     pub(crate) fn leadership(&self, partition: &TopicPartition) -> Option<Leadership> {
         let found = self.partition(partition)?;
         Some(Leadership {
@@ -140,7 +139,7 @@ impl Snapshot {
         })
     }
 
-    /// The epoch of a partition's leader; -1 when it is not known.
+    /// Returns the partition's leader epoch, or -1 if unknown.
     pub(crate) fn leader_epoch(&self, partition: &TopicPartition) -> i32 {
         self.partition(partition).map_or(-1, |p| p.leader_epoch)
     }
@@ -156,7 +155,7 @@ impl Snapshot {
     fn take_topic(&mut self, topic: &MetadataResponseTopic, now: Instant) -> Result<(), ApiError> {
         let Some(name) = topic.name.as_ref().map(|n| Str::copy(n)) else { return Ok(()) };
         if let Err(e) = ApiError::check_topic(topic.error_code, &name) {
-            // Without a leader the partitions are told all the same; a topic that is gone is forgotten.
+            // Leaderless topics still report their partitions. Evict only deleted topics.
             if e.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION {
                 self.topics.remove(&name);
                 self.fetched.remove(&name);
@@ -191,7 +190,7 @@ impl Snapshot {
     }
 }
 
-/// A broker that lags behind tells of leaders that have been replaced: what is known of a later epoch stays.
+/// Keeps cached entries with a newer leader epoch, since a lagging broker reports old leaders.
 fn keep_newer(told: &mut [PartitionMetadata], known: &[PartitionMetadata]) {
     for partition in told {
         let newer = known.iter().find(|k| k.id == partition.id);
@@ -203,16 +202,15 @@ fn keep_newer(told: &mut [PartitionMetadata], known: &[PartitionMetadata]) {
     }
 }
 
-/// The answer about each topic that was asked for.
+/// Result for each requested topic.
 pub(crate) type TopicResults = Vec<(Str, Result<Arc<TopicMetadata>, ApiError>)>;
 
 impl Client {
-    /// What is known now.
     pub(crate) fn snapshot(&self) -> Arc<Snapshot> {
         Arc::clone(&self.shared.snapshot.read())
     }
 
-    /// Asks about some topics (`None`: all), once, and remembers the answer.
+    /// Fetches and caches metadata for some topics (`None` for all), without retrying.
     pub(crate) async fn fetch_metadata(
         &self,
         topics: Option<&[Str]>,
@@ -257,13 +255,13 @@ impl Client {
         Ok(results)
     }
 
-    /// A topic's metadata, from memory when it is there. Waits for a topic that is being created.
+    /// Returns a topic's metadata, from the cache if possible. Waits for a topic being created.
     pub async fn topic(&self, name: &Str) -> Result<Arc<TopicMetadata>, ClientError> {
         self.topic_within(name, self.config().retry_timeout()).await
     }
 
-    /// As [`Client::topic`], but while no broker answers it waits for up to `limit`, if that is longer than
-    /// `retry_timeout_ms`. When brokers answer that the topic does not exist, `retry_timeout_ms` is the limit.
+    /// Like [`Client::topic`], but retries unreachable brokers for the longer of `limit` and
+    /// `retry_timeout_ms`. An unknown topic still fails after `retry_timeout_ms`.
     pub(crate) async fn topic_within(
         &self,
         name: &Str,
@@ -289,7 +287,7 @@ impl Client {
         }
     }
 
-    /// A topic from memory. When it is old, it is looked up in the background for the next time.
+    /// Returns a cached topic and refreshes it in the background if stale.
     pub(crate) fn known_topic(&self, name: &Str) -> Option<Arc<TopicMetadata>> {
         let snapshot = self.snapshot();
         let topic = snapshot.topics.get(name).map(Arc::clone)?;
@@ -335,12 +333,12 @@ impl Client {
         }
     }
 
-    /// Asks about topics anew; failures are only logged, whoever needs the answer asks [`Client::topic`].
+    /// Refreshes topic metadata. Failures are only logged, so use [`Client::topic`] for the result.
     pub async fn refresh_topics(&self, topics: &[Str]) {
         self.refresh_topics_beside(None, topics).await;
     }
 
-    /// As [`Client::refresh_topics`], but asks this broker, whose metadata is old, only when no other one answers.
+    /// Like [`Client::refresh_topics`], but uses the `outdated` broker only as a last resort.
     pub(crate) async fn refresh_topics_beside(&self, outdated: Option<i32>, topics: &[Str]) {
         if topics.is_empty() {
             return;
@@ -363,7 +361,7 @@ impl Client {
         }
     }
 
-    /// The leader of a partition, looking again while there is none.
+    /// Returns the partition's leader, retrying while there is none.
     pub(crate) async fn leader(&self, partition: &TopicPartition) -> Result<i32, ClientError> {
         if let Some(leader) = self.snapshot().leader(partition) {
             return Ok(leader);

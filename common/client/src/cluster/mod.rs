@@ -1,5 +1,4 @@
-//! Which connection to use: brokers, leaders and coordinators as the cluster's metadata names them, and trying
-//! again when they move.
+//! Routes requests to brokers, leaders and coordinators, and retries when they change.
 
 mod addresses;
 mod coordinator;
@@ -36,23 +35,23 @@ struct Shared {
     config: ClientConfig,
     pool: Pool,
     snapshot: RwLock<Arc<Snapshot>>,
-    /// One refresh at a time: those who wait for it need none of their own.
+    /// Coalesces concurrent refreshes.
     refreshing: tokio::sync::Mutex<()>,
-    /// Somebody is looking up an old topic.
+    /// Whether a background refresh is running.
     background_refresh: AtomicBool,
     lanes: AtomicU64,
 }
 
 impl Client {
-    /// A client that has not yet tried to connect.
+    /// Creates a client without connecting.
     pub fn new(config: ClientConfig) -> Self {
         Self::with_security(config, ClientSecurity::default())
     }
 
-    /// As [`Client::new`], with TLS and a login as far as `security` has them.
+    /// Like [`Client::new`], with the TLS and authentication settings in `security`.
     ///
-    /// Until a broker has accepted the client, a refused login or certificate fails an operation at once. Afterwards it is tried again
-    /// like a broker that is down. [`ClientError::is_authentication`] is true of both.
+    /// An authentication or certificate error fails immediately until the client has connected
+    /// once, and is retried afterwards. [`ClientError::is_authentication`] is true in both cases.
     pub fn with_security(config: ClientConfig, security: ClientSecurity) -> Self {
         let pool = Pool::new(&config, security);
         Self {
@@ -67,23 +66,22 @@ impl Client {
         }
     }
 
-    /// The configuration it was made with.
+    /// Returns the client's configuration.
     pub fn config(&self) -> &ClientConfig {
         &self.shared.config
     }
 
-    /// How it secures its connections.
+    /// Returns the client's security settings.
     pub fn security(&self) -> &ClientSecurity {
         self.shared.pool.security()
     }
 
-    /// Topics, configs, offsets, groups.
+    /// Returns an admin client that shares this client's connections.
     pub fn admin(&self) -> Admin {
         Admin::new(self.clone())
     }
 
-    /// A set of connections of its own, for requests that may wait long at the broker (an answer that waits
-    /// blocks the answers behind it).
+    /// Creates a dedicated set of connections, so that long-polling requests do not block others.
     pub(crate) fn new_lane(&self) -> Lane {
         Lane(self.shared.lanes.fetch_add(1, Ordering::Relaxed))
     }
@@ -93,7 +91,7 @@ impl Client {
         self.shared.pool.close_lane(lane);
     }
 
-    /// A connection to a broker of the cluster.
+    /// Returns a connection to the given broker.
     pub(crate) async fn connection(
         &self,
         node: i32,
@@ -104,12 +102,12 @@ impl Client {
         Ok(self.shared.pool.get(&address, lane).await?)
     }
 
-    /// A connection to whichever broker answers: known ones first, then the bootstrap addresses.
+    /// Connects to any broker, trying known brokers before the bootstrap addresses.
     pub(crate) async fn any_connection(&self) -> Result<Connection, ClientError> {
         self.connection_beside(None).await
     }
 
-    /// As [`Client::any_connection`], but to this broker, whose metadata is old, only when no other one answers.
+    /// Like [`Client::any_connection`], but uses the `outdated` broker only as a last resort.
     async fn connection_beside(&self, outdated: Option<i32>) -> Result<Connection, ClientError> {
         let Shared { config, pool, .. } = &*self.shared;
         config.validate()?;
@@ -119,7 +117,7 @@ impl Client {
         for address in &addresses {
             match pool.get(address, Lane::SHARED).await {
                 Ok(connection) => return Ok(connection),
-                // A refusal says more than a broker that is down.
+                // An authentication error is more informative than a connection failure.
                 Err(e) => last = last.filter(CallError::is_authentication).or(Some(e)),
             }
         }
@@ -131,7 +129,7 @@ impl Client {
         }
     }
 
-    /// One try of a request at any broker.
+    /// Sends a request to any broker, without retrying.
     pub(crate) async fn call_any<R: Request>(
         &self,
         request: &R,
@@ -139,7 +137,7 @@ impl Client {
         Ok(self.any_connection().await?.call(request).await?)
     }
 
-    /// One try of a request at one broker.
+    /// Sends a request to one broker, without retrying.
     pub(crate) async fn call_node<R: Request>(
         &self,
         node: i32,
@@ -151,7 +149,7 @@ impl Client {
         self.call_node_within(node, lane, request, max_version, timeout).await
     }
 
-    /// One try with a time limit of the caller's, for requests that wait at the broker.
+    /// Sends a long-polling request once, with a custom timeout.
     pub(crate) async fn call_node_within<R: Request>(
         &self,
         node: i32,

@@ -10,12 +10,12 @@ use super::{Client, Lane, Retry};
 use crate::types::by_topic;
 use crate::{ApiError, ClientError, OffsetWithEpoch, TopicPartition};
 
-/// The answer about a partition.
+/// Result for one partition.
 pub(crate) type Listed = (TopicPartition, Result<OffsetWithEpoch, ClientError>);
 
 impl Client {
-    /// Looks up one offset a partition (Kafka's special timestamps are negative); tries again what may be tried again.
-    /// Results are in the order of the partitions.
+    /// Looks up one offset per partition, with retries. Negative timestamps are Kafka's sentinels.
+    /// Results are in request order.
     pub(crate) async fn offsets_at(
         &self,
         wanted: &[(TopicPartition, i64)],

@@ -1,11 +1,11 @@
-//! Work that holds a lock of the whole client runs in a task of its own.
+//! Runs work that holds a client-wide lock in a separate task.
 //!
-//! A caller may stop polling its future for any time, as a Connect worker does with a task while it is out of its group. If that future held
-//! such a lock, or were the next to get it, every other user of the client would wait for ever.
+//! A caller may stop polling its future indefinitely, as a Connect worker does while out of its
+//! group. If that future held or was next in line for the lock, it would block all other users.
 
 use tokio::task::JoinSet;
 
-/// Runs `work` also while the returned future is not polled. It ends when that is dropped.
+/// Runs `work` even while the returned future is not polled. Dropping the future cancels it.
 pub(super) async fn run<T: Send + 'static>(work: impl Future<Output = T> + Send + 'static) -> T {
     let mut task = JoinSet::new();
     task.spawn(work);

@@ -11,17 +11,17 @@ use super::own_task;
 use crate::connection::ConnectionConfig;
 use crate::{CallError, ClientConfig, ClientSecurity, Connection};
 
-/// Keeps requests that wait at the broker apart from others: each lane has connections of its own.
+/// A separate set of connections that isolates long-polling requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct Lane(pub(super) u64);
 
 impl Lane {
-    /// For short requests of anybody.
+    /// Shared lane for short requests.
     pub(crate) const SHARED: Self = Self(0);
 }
 
 type Key = (String, Lane);
-/// Locked while a connection is made, so that callers at the same time share it.
+/// Locked while connecting, so that concurrent callers share the connection.
 type Slot = Arc<tokio::sync::Mutex<Option<Connection>>>;
 
 #[derive(Debug)]
@@ -36,7 +36,7 @@ struct Opener {
     security: ClientSecurity,
     /// A broker has accepted this client.
     has_worked: AtomicBool,
-    /// The last connection was refused, and that is in the log.
+    /// Whether the last connection failed authentication and the failure was logged.
     is_refused: AtomicBool,
 }
 
@@ -80,7 +80,7 @@ impl Pool {
         &self.opener.security
     }
 
-    /// The open connection to an address, or a new one.
+    /// Returns the open connection to `address`, or opens one.
     pub(super) async fn get(&self, address: &str, lane: Lane) -> Result<Connection, CallError> {
         let slot = Arc::clone(self.slots.lock().entry((address.to_owned(), lane)).or_default());
         if let Some(connection) = slot.try_lock().ok().and_then(|slot| open_in(slot.as_ref())) {
@@ -100,7 +100,6 @@ impl Pool {
         .await
     }
 
-    /// Whether there is a connection that can be used at once.
     pub(super) fn is_open(&self, address: &str, lane: Lane) -> bool {
         let slots = self.slots.lock();
         let slot = slots.get(&(address.to_owned(), lane));

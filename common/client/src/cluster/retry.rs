@@ -1,10 +1,10 @@
-//! Trying again: pauses that grow, until an operation's time is up.
+//! Retries with exponential backoff and a deadline.
 
 use std::time::{Duration, Instant};
 
 use crate::{Client, ClientError};
 
-/// The tries of one operation.
+/// Retry state of one operation.
 #[derive(Debug)]
 pub(crate) struct Retry<'a> {
     client: &'a Client,
@@ -13,32 +13,31 @@ pub(crate) struct Retry<'a> {
 }
 
 impl<'a> Retry<'a> {
-    /// An operation that begins now and may take the client's `retry_timeout_ms`.
+    /// Starts an operation limited to the client's `retry_timeout_ms`.
     pub(crate) fn new(client: &'a Client) -> Self {
         Self::within(client, client.config().retry_timeout())
     }
 
-    /// An operation with a time limit of its own.
+    /// Starts an operation with a custom timeout.
     pub(crate) fn within(client: &'a Client, limit: Duration) -> Self {
         Self { client, deadline: Instant::now() + limit, attempt: 0 }
     }
 
-    /// How long the operation may still take.
     pub(crate) fn time_left(&self) -> Duration {
         self.deadline.saturating_duration_since(Instant::now())
     }
 
-    /// Pauses before the next try; gives the error back when it is final or the time is up.
+    /// Backs off before a retry. Returns `error` if it is fatal or the deadline has passed.
     pub(crate) async fn again(&mut self, error: ClientError) -> Result<(), ClientError> {
         if error.is_retriable() { self.again_later(error).await } else { Err(error) }
     }
 
-    /// As [`Retry::again`], for an error that is final in general, but not here.
+    /// Like [`Retry::again`], but also retries a normally fatal error.
     pub(crate) async fn again_later(&mut self, error: ClientError) -> Result<(), ClientError> {
         self.again_after(error, self.client.config().backoff(self.attempt)).await
     }
 
-    /// As [`Retry::again_later`], where a short wait is usual.
+    /// Like [`Retry::again_later`], with a shorter backoff.
     pub(crate) async fn again_soon(&mut self, error: ClientError) -> Result<(), ClientError> {
         self.again_after(error, self.client.config().backoff(self.attempt) / 5).await
     }

@@ -7,7 +7,7 @@ use protocol::{ApiKey, DecodeError, EncodeError, Request, frame};
 
 use super::Connection;
 
-/// Why a request got no answer.
+/// Error for a request that received no response.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum CallError {
     /// No connection could be made.
@@ -15,28 +15,28 @@ pub enum CallError {
     Connect {
         /// `host:port`.
         address: String,
-        /// What the system or the broker said.
+        /// Error reported by the OS or the broker.
         reason: String,
     },
-    /// The connection ended before the answer came. The request may or may not have had its effect.
+    /// The connection closed before the response. The request may have taken effect.
     #[error("connection to {address} ended: {reason}")]
     Disconnected {
         /// `host:port`.
         address: String,
-        /// Why.
+        /// Cause of the disconnect.
         reason: String,
     },
-    /// The answer did not come in time. The request may or may not have had its effect.
+    /// The request timed out. It may have taken effect.
     #[error("{api} at {address} was not answered within {timeout_ms} ms")]
     Timeout {
         /// `host:port`.
         address: String,
         /// The API.
         api: ApiKey,
-        /// How long was waited.
+        /// The timeout that elapsed.
         timeout_ms: u64,
     },
-    /// The broker and we have no version of the API in common.
+    /// The client and broker have no version of the API in common.
     #[error("{address} and this client have no version of {api} in common")]
     UnsupportedApi {
         /// `host:port`.
@@ -44,41 +44,41 @@ pub enum CallError {
         /// The API.
         api: ApiKey,
     },
-    /// The request cannot be said in the version that the broker speaks.
+    /// The request cannot be encoded in the negotiated version.
     #[error(transparent)]
     Encode(#[from] EncodeError),
-    /// The answer cannot be read.
+    /// The response cannot be decoded.
     #[error("invalid {api} response from {address}: {error}")]
     Decode {
         /// `host:port`.
         address: String,
         /// The API.
         api: ApiKey,
-        /// What is wrong.
+        /// The decoding error.
         error: DecodeError,
     },
 }
 
 impl CallError {
-    /// Whether a new connection may help.
+    /// Returns whether a retry on a new connection may succeed.
     pub fn is_retriable(&self) -> bool {
         matches!(self, Self::Connect { .. } | Self::Disconnected { .. } | Self::Timeout { .. })
             && self.final_refusal().is_none()
     }
 
-    /// Whether the request may have had its effect although no answer came.
+    /// Returns whether the request may have taken effect.
     pub fn may_have_happened(&self) -> bool {
         matches!(self, Self::Disconnected { .. } | Self::Timeout { .. } | Self::Decode { .. })
     }
 }
 
 impl Connection {
-    /// Sends a request in the highest common version and waits for the answer.
+    /// Sends a request in the highest common version and waits for the response.
     pub async fn call<R: Request>(&self, request: &R) -> Result<R::Response, CallError> {
         self.call_up_to(request, i16::MAX, self.shared.config.request_timeout).await
     }
 
-    /// As [`Connection::call`], with a highest version and a time limit of the caller's.
+    /// Like [`Connection::call`], with a maximum version and a custom timeout.
     pub async fn call_up_to<R: Request>(
         &self,
         request: &R,
@@ -89,7 +89,7 @@ impl Connection {
         self.call_version(request, version, timeout).await
     }
 
-    /// Sends a request that the broker does not answer (`acks=0`); returns when it is queued for the socket.
+    /// Sends a request that has no response (`acks=0`). Returns once it is queued.
     pub async fn send_only<R: Request>(
         &self,
         request: &R,
@@ -119,7 +119,7 @@ impl Connection {
         Ok(response)
     }
 
-    /// The answer's frame, without its length.
+    /// Sends a request and returns the response frame without its length prefix.
     pub(super) async fn exchange<R: Request>(
         &self,
         request: &R,
@@ -140,7 +140,7 @@ impl Connection {
             Some(Some(frame)) => Ok(frame),
             Some(None) => Err(self.shared.disconnected()),
             None => {
-                // Answers come in order, so what is behind this one would be late as well.
+                // Responses are ordered, so later requests would time out too.
                 self.shared.close("a request was not answered in time");
                 Err(CallError::Timeout {
                     address: self.shared.address.clone(),

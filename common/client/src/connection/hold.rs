@@ -1,9 +1,9 @@
-//! What keeps a queued request from the socket: a broker's pause, and a lease that is in doubt.
+//! Delays queued requests while the connection is throttled or its lease is uncertain.
 
 use super::Shared;
 use crate::consumer::{ASK_AGAIN, Leave};
 
-/// Waits until requests may be written. False when the connection's lease has ended, which it can within a pause.
+/// Waits until requests may be written. Returns `false` if the lease ends, even while throttled.
 pub(super) async fn until_writable(shared: &Shared) -> bool {
     let Some(lease) = shared.lease.get() else {
         shared.throttle.wait().await;

@@ -1,4 +1,4 @@
-//! The task of a connection: writes queued requests, reads answers, until either side ends it.
+//! The connection's I/O task, which writes queued requests and reads responses.
 
 use std::io;
 use std::sync::Arc;
@@ -11,13 +11,12 @@ use transport::{ConnectError, Stream};
 
 use super::{Session, Shared, hold, refusal};
 
-/// Bytes that a read asks for when no frame's length is known.
+/// Read size while the frame length is unknown.
 const READ_BYTES: usize = 64 * 1024;
 /// Requests are gathered into one write up to this many bytes.
 const GATHER_BYTES: usize = 64 * 1024;
-/// Bytes of a frame's length.
 const LENGTH_BYTES: usize = protocol::frame::LENGTH_BYTES;
-/// What a listener with TLS answers to plain bytes. No answer is so long.
+/// A TLS listener's reply to plaintext. Too large to be a valid frame length.
 const TLS_ALERT: [u8; 3] = [0x15, 3, 3];
 
 /// Runs until the connection is closed, from whichever side.
@@ -47,7 +46,7 @@ async fn write_requests(
 ) -> Result<(), ConnectError> {
     let mut gathered = BytesMut::new();
     while let Some(request) = requests.recv().await {
-        // A login takes time, in which a pause can begin and a lease can end.
+        // Throttling may start or the lease may end during reauthentication.
         loop {
             if !hold::until_writable(shared).await {
                 return Ok(());
@@ -70,7 +69,7 @@ async fn write_requests(
     Ok(())
 }
 
-/// Adds small segments to what is written together; writes large ones by themselves, without a copy. Returns the length.
+/// Buffers small segments and writes large ones directly, without a copy. Returns the length.
 async fn put(
     socket: &mut WriteHalf<Stream>,
     gathered: &mut BytesMut,
@@ -106,7 +105,7 @@ async fn read_answers(mut socket: ReadHalf<Stream>, shared: &Shared) -> String {
     }
 }
 
-/// Hands over every complete frame; returns how many bytes it would like to read next.
+/// Dispatches all complete frames. Returns the number of bytes to read next.
 fn take_frames(buffer: &mut BytesMut, shared: &Shared) -> Result<usize, String> {
     loop {
         let Some(length) = buffer.first_chunk::<LENGTH_BYTES>() else { return Ok(READ_BYTES) };
@@ -130,7 +129,7 @@ fn take_frames(buffer: &mut BytesMut, shared: &Shared) -> Result<usize, String> 
 fn deliver(frame: Bytes, shared: &Shared) -> Result<(), String> {
     let id = protocol::frame::response_correlation_id(&frame).map_err(|e| e.to_string())?;
     match shared.waiting.lock().answers.remove(&id) {
-        // Whoever waited may have given up; that is no fault of the broker's.
+        // The caller may have cancelled, which is not an error.
         Some(waiting) => {
             let _ = waiting.send(frame);
             Ok(())

@@ -1,8 +1,7 @@
-//! One connection to one broker: pipelined requests, answers matched by correlation id.
+//! A broker connection with pipelined requests, matched to responses by correlation id.
 //!
-//! A connection has one task, which writes what is queued and reads what comes. When anything goes wrong (a frame
-//! too long, an answer that nobody waits for, an answer that does not come in time) the connection is closed and
-//! every waiting caller gets the reason; whoever uses connections makes a new one.
+//! One task handles all I/O. Any error, such as an oversized frame, unexpected response or timeout,
+//! closes the connection and fails all pending requests. The caller must reconnect.
 
 mod call;
 mod hold;
@@ -30,19 +29,19 @@ use session::Session;
 use throttle::Throttle;
 pub(crate) use versions::Versions;
 
-/// Requests that may wait for the socket of one connection; callers beyond wait before they queue.
+/// Capacity of the write queue. Callers wait while it is full.
 const WRITE_QUEUE_REQUESTS: usize = 64;
 
-/// What a connection needs to know.
+/// Configuration of a connection.
 #[derive(Debug, Clone)]
 pub struct ConnectionConfig {
-    /// The client's name for itself.
+    /// Client id sent in request headers.
     pub client_id: String,
-    /// Longest wait for the TCP connection and for its first answer.
+    /// Timeout for the TCP connection and its first response.
     pub connect_timeout: Duration,
-    /// Longest wait for an answer.
+    /// Response timeout.
     pub request_timeout: Duration,
-    /// Longest answer, in bytes.
+    /// Maximum response size in bytes.
     pub max_response_bytes: usize,
 }
 
@@ -67,7 +66,7 @@ struct Shared {
     closed: CancellationToken,
 }
 
-/// Callers that wait for answers; `Err` once the connection is closed.
+/// Pending requests, or `Err` once the connection is closed.
 #[derive(Debug)]
 struct Waiting {
     answers: HashMap<i32, oneshot::Sender<Bytes>>,
@@ -75,7 +74,7 @@ struct Waiting {
 }
 
 impl Shared {
-    /// Ends the connection; the first reason stays.
+    /// Closes the connection. Only the first reason is kept.
     fn close(&self, reason: &str) {
         let mut waiting = self.waiting.lock();
         if waiting.closed_because.is_none() {
@@ -85,7 +84,7 @@ impl Shared {
         self.closed.cancel();
     }
 
-    /// Where the answer with this correlation id will arrive.
+    /// Registers a receiver for the response with this correlation id.
     fn await_answer(&self, id: i32) -> Result<oneshot::Receiver<Bytes>, CallError> {
         let mut waiting = self.waiting.lock();
         if waiting.closed_because.is_some() {
@@ -107,12 +106,12 @@ impl Shared {
 }
 
 impl Connection {
-    /// Connects to `host:port` and agrees on versions.
+    /// Connects to `host:port` and negotiates API versions.
     pub async fn open(address: &str, config: ConnectionConfig) -> Result<Self, CallError> {
         Self::open_secured(address, config, &ClientSecurity::default()).await
     }
 
-    /// As [`Connection::open`], with TLS and a login as far as `security` has them.
+    /// Like [`Connection::open`], with the TLS and authentication settings in `security`.
     pub async fn open_secured(
         address: &str,
         config: ConnectionConfig,
@@ -163,28 +162,29 @@ impl Connection {
         Ok(connection)
     }
 
-    /// Whether it can take no more requests.
+    /// Returns whether the connection is closed.
     pub fn is_closed(&self) -> bool {
         self.shared.closed.is_cancelled()
     }
 
-    /// `host:port` it was opened with.
+    /// Returns the `host:port` used to open the connection.
     pub fn address(&self) -> &str {
         &self.shared.address
     }
 
-    /// The highest version of an API that both sides speak, if there is one.
+    /// Returns the highest version of an API that both sides support.
     pub fn version(&self, key: ApiKey) -> Option<i16> {
         self.versions.highest(key, i16::MAX)
     }
 
-    /// The level at which the cluster has finalized a feature such as `transaction.version`, as the broker said when it was
-    /// connected to; 0 when the cluster does not have it.
+    /// Returns the finalized level of a feature such as `transaction.version` at connection time,
+    /// or 0 if absent.
     pub fn feature_level(&self, name: &str) -> i16 {
         self.versions.feature_level(name)
     }
 
-    /// From now on, queued requests are written only while `lease` allows it. When it has ended, they fail and the connection closes.
+    /// Writes queued requests only while `lease` is valid. When it ends, they fail and the
+    /// connection closes.
     pub(crate) fn write_under(&self, lease: &Lease) {
         self.shared.lease.get_or_init(|| lease.clone());
     }

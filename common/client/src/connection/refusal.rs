@@ -1,4 +1,5 @@
-//! Refused logins and certificates. [`CallError`] can get no further variant, so they are known by the beginning of their reason.
+//! Authentication and certificate errors. [`CallError`] cannot gain variants, so they are
+//! identified by a prefix of the reason.
 
 use transport::ConnectError;
 
@@ -9,25 +10,25 @@ const FAILED: &str = "authentication failed";
 const FINAL: &str = ": ";
 const PASSING: &str = " after it had worked: ";
 
-/// The reason of a [`CallError`] for this failure.
+/// Formats the reason of a [`CallError`] for this failure.
 pub(super) fn reason(error: impl Into<ConnectError>) -> String {
     let error = error.into();
     if error.is_authentication() { format!("{FAILED}{FINAL}{error}") } else { error.to_string() }
 }
 
 impl CallError {
-    /// Whether a login or a certificate was refused, by either side.
+    /// Returns whether either side rejected credentials or a certificate.
     pub fn is_authentication(&self) -> bool {
         matches!(self, Self::Connect { reason, .. } if reason.starts_with(FAILED))
     }
 
-    /// The cause of a refusal that is not tried again.
+    /// Returns the cause of a non-retriable authentication error.
     pub(crate) fn final_refusal(&self) -> Option<&str> {
         let Self::Connect { reason, .. } = self else { return None };
         reason.strip_prefix(FAILED)?.strip_prefix(FINAL)
     }
 
-    /// The same for a client that has been accepted before: it waits for its credentials as it would for a broker.
+    /// Makes an authentication error retriable, for a client that has authenticated before.
     pub(crate) fn passing(self) -> Self {
         match (&self, self.final_refusal()) {
             (Self::Connect { address, .. }, Some(cause)) => Self::Connect {
@@ -38,7 +39,8 @@ impl CallError {
         }
     }
 
-    /// The same for the first request of a connection: with TLS 1.3 it is the one that learns of a refused certificate.
+    /// Classifies an error of a connection's first request, where TLS 1.3 reports a rejected
+    /// certificate.
     pub(super) fn while_connecting(self) -> Self {
         match self {
             Self::Disconnected { address, reason } if reason.starts_with(FAILED) => {

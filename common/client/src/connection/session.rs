@@ -1,4 +1,4 @@
-//! Logging in again on an open connection before its session ends (KIP-368). Requests keep their order, and none fails.
+//! SASL reauthentication before the session expires (KIP-368). No request fails or is reordered.
 
 use std::io;
 use std::time::Duration;
@@ -10,7 +10,8 @@ use transport::{ClientSecurity, ConnectError, LOGIN_CORRELATION_ID, LoginChannel
 
 use super::Shared;
 
-/// The first request after this part of a session waits for a new login. A broker ends a session only at a request.
+/// Fraction of the session after which the next request reauthenticates. Brokers check expiry only
+/// on requests.
 const USED_PART: f64 = 0.8;
 
 pub(super) struct Session {
@@ -20,13 +21,13 @@ pub(super) struct Session {
 }
 
 impl Session {
-    /// A session that began just now.
+    /// Creates a session that starts now.
     pub(super) fn new(security: ClientSecurity, host: &str, lifetime: Option<Duration>) -> Self {
         let renew_at = lifetime.and_then(|all| Instant::now().checked_add(all.mul_f64(USED_PART)));
         Self { security, host: host.to_owned(), renew_at }
     }
 
-    /// Returns whether it has logged in again.
+    /// Reauthenticates if due. Returns whether it did.
     pub(super) async fn renew_if_due(
         &mut self,
         socket: &mut WriteHalf<Stream>,
@@ -42,7 +43,7 @@ impl Session {
     }
 }
 
-/// The requests of a login, behind others that still wait for their answers.
+/// Sends authentication requests behind those still in flight.
 struct Beside<'a> {
     socket: &'a mut WriteHalf<Stream>,
     shared: &'a Shared,

@@ -1,4 +1,4 @@
-//! A broker that enforces a quota answers at once and says how long to send nothing (KIP-219).
+//! Client-side throttling: the broker responds immediately with a time to back off (KIP-219).
 
 use std::any::Any;
 use std::time::Duration;
@@ -7,15 +7,15 @@ use parking_lot::Mutex;
 use protocol::messages;
 use tokio::time::Instant;
 
-/// The longest pause that a broker gets.
+/// Maximum throttle time honoured.
 const LONGEST: Duration = Duration::from_mins(5);
 
-/// When the last pause of a connection ends or ended.
+/// End time of the connection's latest throttle.
 #[derive(Debug, Default)]
 pub(super) struct Throttle(Mutex<Option<Instant>>);
 
 impl Throttle {
-    /// Begins the pause that an answer asks for, if any.
+    /// Applies the throttle time of a response, if any.
     pub(super) fn note(&self, answer: &dyn Any) {
         if let Ok(ms @ 1..) = u64::try_from(throttle_time_ms(answer)) {
             let mut end = self.0.lock();
@@ -27,14 +27,13 @@ impl Throttle {
         self.end_after(Duration::ZERO).is_some()
     }
 
-    /// Waits until requests may be sent.
     pub(super) async fn wait(&self) {
         while let Some(end) = self.end_after(Duration::ZERO) {
             tokio::time::sleep_until(end).await;
         }
     }
 
-    /// As `tokio::time::timeout`, but the time begins anew after a pause.
+    /// Like `tokio::time::timeout`, but restarts after a throttle.
     pub(super) async fn timeout<T>(
         &self,
         limit: Duration,
@@ -50,13 +49,13 @@ impl Throttle {
         }
     }
 
-    /// This long after the end of the pause, if that is still to come.
+    /// Returns the throttle's end plus `time`, if that is in the future.
     fn end_after(&self, time: Duration) -> Option<Instant> {
         self.0.lock().and_then(|end| end.checked_add(time)).filter(|at| *at > Instant::now())
     }
 }
 
-/// Of the answers that producers and consumers get, and those that use up the quota of changes to topics.
+/// Returns the throttle time of producer, consumer and topic mutation responses.
 fn throttle_time_ms(answer: &dyn Any) -> i32 {
     macro_rules! among {
         ($($name:ident)*) => {$(
@@ -83,7 +82,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_pause_holds_requests_back_and_is_not_counted_against_them() {
+    async fn throttle_delays_requests_without_timing_them_out() {
         let throttle = Throttle::default();
         let answer =
             |throttle_time_ms| messages::ProduceResponse { throttle_time_ms, ..Default::default() };

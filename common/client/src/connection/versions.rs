@@ -1,4 +1,4 @@
-//! Which versions a broker speaks (ApiVersions, KIP-35 and KIP-511).
+//! API version negotiation (KIP-35 and KIP-511).
 
 use std::collections::HashMap;
 
@@ -7,27 +7,27 @@ use protocol::{ApiKey, Decoder, ErrorCode, Message, Str, frame};
 
 use super::{CallError, Connection};
 
-/// What a broker said about itself.
+/// API versions and features reported by a broker.
 #[derive(Debug, Default)]
 pub(crate) struct Versions {
-    /// Versions that it speaks, by API key.
+    /// Supported version range by API key.
     apis: HashMap<i16, (i16, i16)>,
     /// Levels of the features that the cluster has finalized, by name.
     features: HashMap<Str, i16>,
 }
 
 impl Versions {
-    /// Before anything is known: only ApiVersions may be asked.
+    /// Returns the initial state, which allows only ApiVersions.
     pub(super) fn first_contact() -> Self {
         Self::default()
     }
 
-    /// The finalized level of a feature; 0 when the cluster does not have it.
+    /// Returns the finalized level of a feature, or 0 if absent.
     pub(super) fn feature_level(&self, name: &str) -> i16 {
         self.features.get(name).copied().unwrap_or(0)
     }
 
-    /// The highest common version, at most `max`. Versions that may still change are not used.
+    /// Returns the highest stable common version up to `max`.
     pub(crate) fn highest(&self, api: ApiKey, max: i16) -> Option<i16> {
         let (first, last) = *self.apis.get(&i16::from(api))?;
         let ours = api.versions();
@@ -48,8 +48,8 @@ impl From<&ApiVersionsResponse> for Versions {
     }
 }
 
-/// Asks the broker for its versions, first in our newest version. A broker that does not know it answers in
-/// version 0, with its own range (KIP-511).
+/// Sends ApiVersions in the latest version. An older broker responds in version 0 with its
+/// supported range (KIP-511).
 pub(super) async fn agree(connection: &Connection) -> Result<Versions, CallError> {
     let newest = *ApiVersionsRequest::VERSIONS.end();
     let request = ApiVersionsRequest {

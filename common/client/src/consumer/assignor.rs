@@ -1,5 +1,4 @@
-//! How partitions are spread over a group's members: Kafka's range and round-robin assignors, and which assignors a member offers.
-//! Pure.
+//! Kafka's range and round-robin assignors, and selection of the assignors to offer.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +9,7 @@ use super::sticky;
 use super::wire::Subscription;
 use crate::TopicPartition;
 
-/// A member and what it says.
+/// A member and its subscription.
 #[derive(Debug, Clone)]
 pub(super) struct Member {
     pub(super) id: Str,
@@ -27,7 +26,7 @@ impl Member {
 impl AssignmentStrategy {
     const ALL: [Self; 3] = [Self::Range, Self::RoundRobin, Self::CooperativeSticky];
 
-    /// Its name in the group protocol.
+    /// Returns the assignor's protocol name.
     pub(super) fn name(self) -> Str {
         Str::from_static(match self {
             Self::Range | Self::OnlyRange => "range",
@@ -40,11 +39,11 @@ impl AssignmentStrategy {
         Self::ALL.into_iter().find(|a| a.name() == name)
     }
 
-    /// Those that a member offers, best first. The group uses one that all members offer.
+    /// Returns the assignors to offer, preferred first. The group picks one common to all members.
     ///
-    /// Who offers an assignor that knows nothing of present owners must have no partitions when it joins: the group may choose that one
-    /// each time, whatever it chose before. Beside members that keep theirs it can be all the same, so that a group changes over
-    /// one member after another.
+    /// A member that offers an eager assignor must revoke all partitions before joining, because
+    /// the group may pick it in any rebalance. It can still share a group with cooperative members,
+    /// which allows rolling migration.
     pub(super) fn offered(self) -> &'static [Self] {
         match self {
             Self::Range => &[Self::Range, Self::CooperativeSticky],
@@ -54,13 +53,14 @@ impl AssignmentStrategy {
         }
     }
 
-    /// The partitions of each member, in the order of `members`. `counts`: partitions of each topic that exists.
+    /// Returns each member's partitions in the order of `members`. `counts` holds the partition
+    /// counts.
     pub(super) fn assign(
         self,
         members: &[Member],
         counts: &BTreeMap<Str, i32>,
     ) -> Vec<Vec<TopicPartition>> {
-        // Kafka's order of members: static ones by their own names, before the others by their ids.
+        // As in Kafka, sort static members first by instance id, then the others by member id.
         let mut order: Vec<usize> = (0..members.len()).collect();
         order.sort_by(|a, b| key(&members[*a]).cmp(&key(&members[*b])));
         let mut assigned = vec![Vec::new(); members.len()];
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn range_is_that_of_kafka() {
+    fn range_matches_kafka() {
         // The example in RangeAssignor's documentation.
         let members = [member("C1", &["t0", "t1"]), member("C0", &["t0", "t1"])];
         let assigned = AssignmentStrategy::Range.assign(&members, &counts(&[("t0", 3), ("t1", 3)]));
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn round_robin_is_that_of_kafka() {
+    fn round_robin_matches_kafka() {
         // The examples in RoundRobinAssignor's documentation.
         let members = [member("C0", &["t0", "t1"]), member("C1", &["t0", "t1"])];
         let assigned =
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn static_members_come_first_by_their_own_names() {
+    fn static_members_sort_first_by_instance_id() {
         let mut last = member("A", &["t"]);
         last.id = "Z".into();
         last.instance_id = Some("i".into());
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_wants_a_topic() {
+    fn skips_topic_without_subscribers() {
         let members = [member("A", &[])];
         for assignor in AssignmentStrategy::ALL {
             assert_eq!(names(&assignor.assign(&members, &counts(&[("t", 3)]))), [""]);

@@ -1,4 +1,4 @@
-//! What was fetched of one partition and not yet given out. Batches are decoded when their records are asked for.
+//! Per-partition buffer of fetched records. Batches are decoded lazily.
 
 use std::collections::{HashSet, VecDeque};
 
@@ -9,15 +9,16 @@ use protocol::records::{Batch, Record, RecordIter, RecordsError, batches};
 use super::ConsumerConfig;
 use super::config::Isolation;
 
-/// Batches of one answer.
+/// Batches of one fetch response.
 #[derive(Debug, Default)]
 pub(super) struct Fetched {
     batches: VecDeque<Batch>,
-    /// What is wrong behind the last batch.
+    /// Decoding error after the last batch.
     broken: Option<RecordsError>,
-    /// Aborted transactions in the range, by their first offset. Those that span answers are in each.
+    /// Aborted transactions by first offset. One that spans responses is listed in each.
     aborted: VecDeque<AbortedTransaction>,
-    /// Producers whose running transaction was aborted. Its marker may have been compacted away by the time of the next answer.
+    /// Producers inside an aborted transaction. Kept per response, since the marker may be
+    /// compacted before the next.
     aborting: HashSet<i64>,
     bytes: usize,
 }
@@ -37,12 +38,12 @@ impl Fetched {
         fetched
     }
 
-    /// Where the next fetch begins; `None` when this one brought nothing.
+    /// Returns the next fetch offset, or `None` if the response was empty.
     pub(super) fn next_offset(&self) -> Option<i64> {
         self.batches.back().map(|b| b.header().next_offset())
     }
 
-    /// Leader epoch of the last batch; -1 when there is none.
+    /// Returns the leader epoch of the last batch, or -1.
     pub(super) fn leader_epoch(&self) -> i32 {
         self.batches.back().map_or(-1, |b| b.header().partition_leader_epoch)
     }
@@ -55,12 +56,12 @@ impl Fetched {
 #[derive(Debug)]
 pub(super) struct Buffer {
     fetched: VecDeque<Fetched>,
-    /// The batch that is being given out.
+    /// The batch being consumed.
     current: Option<RecordIter>,
     current_end: i64,
-    /// Leader epoch of the last batch that was opened or passed over; -1 before the first.
+    /// Leader epoch of the last batch opened or skipped. Initially -1.
     current_epoch: i32,
-    /// What makes it impossible to go on; stays until the caller seeks.
+    /// Error that blocks the partition until the caller seeks.
     broken: Option<RecordsError>,
 }
 
@@ -81,7 +82,6 @@ impl Buffer {
         self.fetched.iter().map(|f| f.bytes).sum()
     }
 
-    /// Whether everything was given out.
     pub(super) fn is_empty(&self) -> bool {
         self.fetched.is_empty() && self.current.is_none() && self.broken.is_none()
     }
@@ -92,19 +92,18 @@ impl Buffer {
         }
     }
 
-    /// Leader epoch of what is before the position: of the records that were given out last, or of what nobody is shown, such as a
-    /// marker. -1 before the first.
+    /// Returns the leader epoch of the record or marker before the position. Initially -1.
     pub(super) fn leader_epoch(&self) -> i32 {
         self.current_epoch
     }
 
-    /// Whether the next batch was written under another leader epoch than the last one.
+    /// Returns whether the next batch has a different leader epoch.
     fn is_epoch_over(&self) -> bool {
         let next = self.fetched.front().and_then(|fetched| fetched.batches.front());
         next.is_some_and(|batch| batch.header().partition_leader_epoch != self.current_epoch)
     }
 
-    /// Gives out up to `max` records from `position` on, which moves along. All of them are of one leader epoch.
+    /// Takes up to `max` records of one leader epoch and advances `position`.
     pub(super) fn take(
         &mut self,
         position: &mut i64,
@@ -163,7 +162,7 @@ impl Buffer {
         let hidden = header.is_control()
             || (header.is_transactional() && fetched.aborting.contains(&header.producer_id));
         if header.is_control() {
-            // The end of the producer's transaction, either way.
+            // A commit or abort marker.
             fetched.aborting.remove(&header.producer_id);
         }
         self.current_epoch = header.partition_leader_epoch;

@@ -2,7 +2,6 @@ use super::super::config::Isolation;
 use super::*;
 use protocol::records::{BatchBuilder, Compression};
 
-/// A batch of records with these values.
 fn batch(base_offset: i64, values: &[&str]) -> BatchBuilder {
     let mut builder = BatchBuilder::new(Compression::None);
     builder.set_base_offset(base_offset);
@@ -54,7 +53,7 @@ impl Reader {
 }
 
 #[test]
-fn records_before_the_position_are_passed_over_and_the_position_moves() {
+fn skips_records_before_position_and_advances() {
     let fetched = Fetched::new(bytes(vec![batch(5, &["a", "b", "c"]), batch(8, &["d"])]), vec![]);
     assert_eq!(fetched.next_offset(), Some(9));
     let mut reader = Reader::new(6, fetched, Isolation::ReadUncommitted);
@@ -90,7 +89,7 @@ fn aborted_transactions_and_markers_are_hidden() {
 
 /// Its marker may have been compacted away before the next fetch.
 #[test]
-fn what_was_aborted_in_one_answer_hides_nothing_in_the_next() {
+fn abort_state_does_not_carry_over_to_next_response() {
     let aborted = || vec![AbortedTransaction { producer_id: 1, first_offset: 0 }];
     let first = Fetched::new(bytes(vec![transactional(0, 1, &["aborted"])]), aborted());
     let mut reader = Reader::new(0, first, Isolation::ReadCommitted);
@@ -105,7 +104,7 @@ fn what_was_aborted_in_one_answer_hides_nothing_in_the_next() {
 }
 
 #[test]
-fn a_broken_batch_stops_behind_what_is_before_it() {
+fn returns_records_before_corrupt_batch() {
     let mut log = bytes(vec![batch(0, &["good"]), batch(1, &["bad"])]).to_vec();
     let last = log.len() - 1;
     log[last] ^= 1;
@@ -117,7 +116,7 @@ fn a_broken_batch_stops_behind_what_is_before_it() {
 }
 
 #[test]
-fn a_batch_that_is_cut_off_is_left_for_the_next_fetch() {
+fn partial_batch_is_left_for_next_fetch() {
     let log = bytes(vec![batch(0, &["whole"]), batch(1, &["cut off"])]);
     let fetched = Fetched::new(log.slice(..log.len() - 3), vec![]);
     assert_eq!(fetched.next_offset(), Some(1));

@@ -1,23 +1,23 @@
 //! [`ConsumerConfig`].
 
-/// Where to begin when a partition has no position: nothing was committed, or the offset no longer exists.
+/// Reset policy when there is no committed offset or it is out of range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AutoOffsetReset {
-    /// At the first offset that exists.
+    /// Start at the log start offset.
     Earliest,
-    /// At the end. Where the coordinator assigns, a topic that was made after the consumer had subscribed to it is read from its first
-    /// offset.
+    /// Start at the end. With server-side assignment, a topic created after subscribing is read
+    /// from the beginning.
     Latest,
-    /// Nowhere: `poll` reports it.
+    /// Return an error from `poll`.
     None,
 }
 
-/// Which records of transactions are seen.
+/// Isolation level for transactional records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Isolation {
-    /// All.
+    /// Read all records.
     ReadUncommitted,
-    /// Those of committed transactions.
+    /// Skip aborted transactions and wait for open ones.
     ReadCommitted,
 }
 
@@ -30,17 +30,17 @@ impl Isolation {
     }
 }
 
-/// How partitions are spread over a group's members; both as Kafka's Java consumer does. Where the coordinator assigns, these are its
-/// `range` and `uniform`. [`AssignmentStrategy`] has more.
+/// Partition assignor, compatible with the Java consumer's. Maps to `range` and `uniform` with
+/// server-side assignment. See [`AssignmentStrategy`] for more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Assignor {
-    /// Topic by topic, contiguous ranges: equal partitions of topics go to the same member.
+    /// Assigns contiguous ranges per topic, so partitions with the same index share a member.
     Range,
     /// All partitions of all topics in turn.
     RoundRobin,
 }
 
-/// How partitions are spread over a group's members, for [`Consumer::with_strategy`]. It can be parsed from values of Kafka's key
+/// Assignment strategy for [`Consumer::with_strategy`]. Parses from
 /// `partition.assignment.strategy`.
 ///
 /// [`Consumer::with_strategy`]: crate::Consumer::with_strategy
@@ -49,14 +49,15 @@ pub enum Assignor {
 pub enum AssignmentStrategy {
     /// As [`Assignor::Range`].
     Range,
-    /// As [`Assignor::Range`], and the group can use nothing else: for members that need equal partitions of topics together.
+    /// Like [`Assignor::Range`], but offers no other assignor. For members that need
+    /// co-partitioning.
     OnlyRange,
     /// As [`Assignor::RoundRobin`].
     RoundRobin,
-    /// As many partitions to each member as to the others, and as few moves as possible. In a rebalance only partitions that move are
-    /// given up, and the others are read on (KIP-429), unless there is a [`RebalanceListener`] that does not
-    /// [keep](RebalanceListener::keeps_partitions) them. All other members of the group must offer this assignor: those of this
-    /// client do under each strategy, but those of its first release do not.
+    /// Balances partitions with minimal movement. A rebalance revokes only those that move
+    /// (KIP-429), unless a [`RebalanceListener`] does not
+    /// [keep](RebalanceListener::keeps_partitions) partitions. All other members must offer this
+    /// assignor. This client does under each strategy, except in its first release.
     ///
     /// [`RebalanceListener`]: crate::RebalanceListener
     /// [`RebalanceListener::keeps_partitions`]: crate::RebalanceListener::keeps_partitions
@@ -75,7 +76,7 @@ impl From<Assignor> for AssignmentStrategy {
 /// The package of Kafka's assignors.
 const KAFKAS_ASSIGNORS: &str = "org.apache.kafka.clients.consumer.";
 
-/// A value of Kafka's `partition.assignment.strategy` that this client cannot follow.
+/// Error for an unsupported `partition.assignment.strategy`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "no assignor is known for {0:?}: use range, roundrobin or cooperative-sticky, or their class \
@@ -83,8 +84,9 @@ const KAFKAS_ASSIGNORS: &str = "org.apache.kafka.clients.consumer.";
 )]
 pub struct UnknownStrategy(String);
 
-/// Reads the names of assignors or of Kafka's classes, separated by commas. `range,cooperative-sticky`, the default of Kafka's
-/// consumers, is [`AssignmentStrategy::Range`], which offers both: partitions are kept in a rebalance only where nothing else is named.
+/// Parses comma-separated assignor or class names. Kafka's default, `range,cooperative-sticky`,
+/// maps to [`AssignmentStrategy::Range`], which offers both. Rebalances are cooperative only if no
+/// eager assignor is listed.
 impl std::str::FromStr for AssignmentStrategy {
     type Err = UnknownStrategy;
 
@@ -109,12 +111,13 @@ impl std::str::FromStr for AssignmentStrategy {
     }
 }
 
-/// Settings of a consumer; the defaults are those of Kafka's Java consumer, but for `auto_commit_interval_ms` (off).
+/// Consumer configuration. Defaults match the Java consumer, except `auto_commit_interval_ms`
+/// (off).
 #[derive(Debug, Clone)]
 pub struct ConsumerConfig {
     /// The group, for `subscribe` and for committed offsets.
     pub group_id: Option<String>,
-    /// A name that survives restarts (static membership, KIP-345).
+    /// Instance id for static membership (KIP-345).
     pub group_instance_id: Option<String>,
     /// Default [`AutoOffsetReset::Latest`].
     pub auto_offset_reset: AutoOffsetReset,
@@ -122,32 +125,32 @@ pub struct ConsumerConfig {
     pub isolation: Isolation,
     /// Default [`Assignor::Range`].
     pub assignor: Assignor,
-    /// Most records that one `poll` gives. Default 500.
+    /// Maximum records returned by one `poll`. Default 500.
     pub max_poll_records: usize,
     /// A member that does not poll for this long leaves the group. Default 300 000.
     pub max_poll_interval_ms: u32,
-    /// The coordinator drops a member that it has not heard of for this long. Default 45 000.
+    /// Time without heartbeats after which the coordinator removes the member. Default 45 000.
     pub session_timeout_ms: u32,
     /// Default 3 000.
     pub heartbeat_interval_ms: u32,
-    /// Longest wait of the broker for `fetch_min_bytes`. Default 500.
+    /// Maximum time that the broker waits for `fetch_min_bytes`. Default 500.
     pub fetch_max_wait_ms: u32,
-    /// The broker answers a fetch when it has so many bytes. Default 1.
+    /// Minimum bytes for a fetch response. Default 1.
     pub fetch_min_bytes: u32,
-    /// Most bytes of one fetch. Default 50 MiB.
+    /// Maximum bytes per fetch. Default 50 MiB.
     pub fetch_max_bytes: u32,
-    /// Most bytes of one partition in one fetch; twice as many are kept in memory for it. Default 1 MiB.
+    /// Maximum bytes per partition and fetch. Twice as much may be buffered. Default 1 MiB.
     pub max_partition_fetch_bytes: u32,
-    /// Commit the positions of what `poll` gave, so often and before partitions are given up. Default `None`: never.
+    /// Interval for committing polled offsets, also done before revocation. Default `None` (off).
     pub auto_commit_interval_ms: Option<u32>,
-    /// Compare each batch's checksum. Default true.
+    /// Whether to verify batch checksums. Default true.
     pub check_crcs: bool,
 }
 
 impl ConsumerConfig {
-    /// Whether something is set that counts under the classic group protocol only. Under the new one the group's own
-    /// `consumer.session.timeout.ms` and `consumer.heartbeat.interval.ms` count, and a static member that has crashed gets its place
-    /// back when its session is over, not when it joins again.
+    /// Returns whether a classic-only setting is used. Under KIP-848, the group's
+    /// `consumer.session.timeout.ms` and `consumer.heartbeat.interval.ms` apply, and a crashed
+    /// static member cannot rejoin until its session expires.
     pub(super) fn needs_classic_protocol(&self) -> bool {
         let default = Self::default();
         self.group_instance_id.is_some()
@@ -200,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_set_keeps_its_meaning() {
+    fn explicit_settings_keep_their_meaning() {
         let default = ConsumerConfig::default;
         let group_id = Some("g".to_owned());
         let table = [

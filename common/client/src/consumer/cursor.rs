@@ -1,5 +1,5 @@
-//! How far one partition is read: position, what was fetched, and the leader that is asked. All of it is about one
-//! topic, known by its id, and begins again as a whole. No I/O, and time is a parameter.
+//! Fetch state of one partition: position, buffer and leader. It is tied to one topic id and reset
+//! as a whole. No I/O, and time is a parameter.
 
 use std::time::Instant;
 
@@ -11,55 +11,54 @@ use super::buffer::{Buffer, Fetched};
 use crate::TopicPartition;
 use crate::cluster::Leadership;
 
-/// Where the next fetch of a partition begins.
+/// Start position of a partition's next fetch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Start {
-    /// At what the group committed, else where the configuration says.
+    /// The committed offset, falling back to the reset policy.
     Committed,
-    /// Where the configuration says, since the offset does not exist.
+    /// The reset policy, because the offset is out of range.
     OutOfRange,
-    /// At the beginning: the topic was deleted, and another one has its name.
+    /// The beginning, because the topic was recreated.
     NewTopic,
-    /// Known.
     At(i64),
 }
 
-/// A request about a partition, as of when it was sent.
+/// Partition state captured when a request was sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Ticket {
     pub(super) partition: TopicPartition,
-    /// The topic that the offset belongs to; zero when the broker does not tell ids.
+    /// Topic id of the offset. Zero if the broker does not support ids.
     pub(super) topic_id: Uuid,
     /// The broker that leads the partition; `None` when there is none, or it is not known.
     pub(super) leader: Option<i32>,
-    /// Its epoch; -1 when it is not known.
+    /// Leader epoch, or -1 if unknown.
     pub(super) leader_epoch: i32,
     pub(super) offset: i64,
-    /// Of the cursor: it takes no answers to requests from before it began again.
+    /// Cursor version, used to discard responses from before a reset.
     pub(super) version: u64,
 }
 
 #[derive(Debug)]
 pub(super) struct Cursor {
-    /// The topic that everything here is about; zero while it is not known.
+    /// Zero while unknown.
     topic_id: Uuid,
     leader: Option<i32>,
     leader_epoch: i32,
     start: Start,
-    /// Offset after the last record that the caller got; known when `start` is.
+    /// Offset after the last returned record. Valid once `start` is resolved.
     position: i64,
-    /// Where the last answer said that the partition ends for this consumer.
+    /// End offset visible to this consumer, from the last response.
     end: Option<i64>,
     buffer: Buffer,
-    /// A request is under way: a fetch, the search for a position, or the question what a new leader has.
+    /// Whether a fetch, offset lookup or epoch validation is in flight.
     busy: bool,
     /// No request before this time.
     not_before: Option<Instant>,
-    /// Since when no broker has confirmed that there is a topic of this id; `None` while one has in its last answer.
+    /// Time since which the topic id is unconfirmed. `None` if the last response confirmed it.
     doubted: Option<Instant>,
     /// Leader epoch of the last record before the next fetch; -1 when nothing was fetched.
     read_epoch: i32,
-    /// There is a new leader: whether its log holds what was read must be asked first.
+    /// Whether the position must be validated against a new leader.
     unchecked: bool,
     version: u64,
 }
@@ -84,21 +83,21 @@ impl Cursor {
         }
     }
 
-    /// Begins elsewhere in the same topic.
+    /// Resets the position within the same topic.
     pub(super) fn restart(&mut self, start: Start, version: u64) {
         let Self { topic_id, leader, leader_epoch, doubted, .. } = *self;
         *self = Self { leader, leader_epoch, doubted, ..Self::new(topic_id, start, version) };
     }
 
-    /// Begins at `offset`, behind a record that was written under `epoch` (-1 when that is not known): a leader of a later
-    /// epoch is asked first whether its log holds that record.
+    /// Seeks to `offset`, after a record of `epoch` (-1 if unknown). A newer leader must validate
+    /// the position first.
     pub(super) fn restart_behind(&mut self, offset: i64, epoch: i32, version: u64) {
         self.restart(Start::At(offset), version);
         self.read_epoch = epoch;
         self.unchecked = epoch >= 0 && self.leader_epoch > epoch;
     }
 
-    /// Leader epoch of what is right before the position; -1 while nothing was passed.
+    /// Returns the leader epoch of the last consumed offset, or -1.
     pub(super) fn passed_epoch(&self) -> i32 {
         self.buffer.leader_epoch()
     }
@@ -111,12 +110,12 @@ impl Cursor {
         self.version
     }
 
-    /// The offset after the last record that was given out; `None` while it is not known.
+    /// Returns the offset after the last returned record, if known.
     pub(super) fn position(&self) -> Option<i64> {
         matches!(self.start, Start::At(_)).then_some(self.position)
     }
 
-    /// How far the position is before the end; `None` while either is not known.
+    /// Returns the lag, if the position and end offset are known.
     pub(super) fn lag(&self) -> Option<i64> {
         Some((self.end? - self.position()?).max(0))
     }
@@ -125,9 +124,9 @@ impl Cursor {
         self.end = Some(end);
     }
 
-    /// Where reading begins in the topic that the cluster's metadata names, if that is another one than this and has taken
-    /// its place. A broker that lags behind may still name an earlier topic: so a topic with a known position is left only
-    /// when its id is in doubt, for what a broker has said since.
+    /// Returns the start position if the metadata shows that the topic was recreated. A lagging
+    /// broker may report an older topic, so a known position is dropped only if its id is in doubt
+    /// and the metadata is newer than the doubt.
     pub(super) fn start_in_other(&self, named: &Leadership) -> Option<Start> {
         if named.topic_id.is_zero() || self.topic_id.is_zero() || named.topic_id == self.topic_id {
             return None;
@@ -138,8 +137,7 @@ impl Cursor {
         self.doubted.is_some_and(|at| named.fetched > at).then_some(Start::NewTopic)
     }
 
-    /// Takes the partition's leader from the cluster's metadata, unless that is about another topic, or older than what is
-    /// known.
+    /// Updates the leader, unless the metadata is stale or for another topic id.
     pub(super) fn follow_leader(&mut self, named: &Leadership) {
         if self.topic_id.is_zero() {
             self.topic_id = named.topic_id;
@@ -170,8 +168,7 @@ impl Cursor {
         }
     }
 
-    /// If the new leader must be asked whether it holds what was read: the request, which is under way from now on, with
-    /// the leader epoch of the last record.
+    /// Starts position validation if needed. Returns the ticket and the last record's leader epoch.
     pub(super) fn take_check(
         &mut self,
         id: &TopicPartition,
@@ -185,13 +182,13 @@ impl Cursor {
         Some((self.ticket(id, offset), self.read_epoch))
     }
 
-    /// The new leader's log ends at `end` as far as the epoch goes that was read: what is behind it was lost with the
-    /// old leader, and others may stand in its place.
+    /// Completes validation with the epoch's `end` offset. Records beyond it were truncated and may
+    /// have been replaced.
     pub(super) fn checked(&mut self, ticket: &Ticket, end: i64, version: u64) {
         self.succeeded();
-        // A yet newer leader must be asked again.
+        // Validate again if the leader has changed since.
         self.unchecked = self.leader_epoch > ticket.leader_epoch;
-        // A leader that knows nothing of the epoch says so when it is asked for the offset.
+        // If the leader does not know the epoch, the fetch will report it.
         if end < 0 || end >= ticket.offset {
             return;
         }
@@ -203,8 +200,7 @@ impl Cursor {
         (self.read_epoch, self.unchecked) = (read_epoch, unchecked);
     }
 
-    /// If the position must be found: the request, which is under way from now on. Records that were fetched are given
-    /// out first.
+    /// Starts an offset lookup if one is needed and the buffer is drained.
     pub(super) fn take_search(
         &mut self,
         id: &TopicPartition,
@@ -218,7 +214,7 @@ impl Cursor {
         Some((self.ticket(id, -1), self.start))
     }
 
-    /// What to fetch next, if anything may be fetched now.
+    /// Returns the next fetch, if one is allowed now.
     pub(super) fn next_fetch(&self, id: &TopicPartition, now: Instant) -> Option<Ticket> {
         let Start::At(offset) = self.start else { return None };
         (self.is_idle(now) && !self.unchecked).then(|| self.ticket(id, offset))
@@ -245,9 +241,9 @@ impl Cursor {
         self.buffer.push(fetched);
     }
 
-    /// The leader does not have the offset: another position must be found, once everything is given out that was fetched.
-    /// False when it says nothing, since the record before the offset was written under a later leader (KIP-320). Without
-    /// topic ids that record may be another topic's.
+    /// Schedules an offset reset for when the buffer is drained. Returns `false` if the response
+    /// came from a leader older than the last record's epoch (KIP-320). Without topic ids, that
+    /// record may belong to another topic.
     pub(super) fn out_of_range(&mut self, asked: &Ticket) -> bool {
         self.busy = false;
         if !asked.topic_id.is_zero() && (0..self.read_epoch).contains(&asked.leader_epoch) {
@@ -264,14 +260,14 @@ impl Cursor {
         self.doubted = None;
     }
 
-    /// A request failed: no other one before `until`.
+    /// Backs off until `until` after a failed request.
     pub(super) fn failed(&mut self, now: Instant, until: Instant) {
         self.busy = false;
         self.not_before = Some(until);
         self.doubted = Some(now);
     }
 
-    /// The last answer was about whichever topic has the name.
+    /// Marks the topic id as unconfirmed by the last response.
     pub(super) fn doubt_topic(&mut self, now: Instant) {
         self.doubted = Some(now);
     }
@@ -280,7 +276,7 @@ impl Cursor {
         self.not_before
     }
 
-    /// Gives out up to `max` records that were fetched.
+    /// Returns up to `max` buffered records.
     pub(super) fn give(
         &mut self,
         max: usize,
@@ -290,7 +286,7 @@ impl Cursor {
         self.buffer.take(&mut self.position, max, config, give)
     }
 
-    /// The position, also while it is not known where to go on behind it.
+    /// Returns the last position, even while a reset is pending.
     pub(super) fn last_position(&self) -> i64 {
         self.position
     }

@@ -2,7 +2,8 @@
 
 use crate::{ApiError, ClientError, GroupError, TopicPartition};
 
-/// Why `poll` and other methods of a consumer fail. The consumer stays usable; what is wrong may last.
+/// Error from `poll` and other consumer methods. The consumer stays usable, but the error may
+/// recur.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum ConsumeError {
     /// The consumer was closed.
@@ -22,42 +23,42 @@ pub enum ConsumeError {
         /// Nothing committed, or out of range.
         reason: &'static str,
     },
-    /// The broker refuses to give a partition's records.
+    /// The broker rejected a fetch for the partition.
     #[error("{partition}: {error}")]
     Refused {
         /// The partition.
         partition: TopicPartition,
-        /// Why.
+        /// The broker's error.
         error: ApiError,
     },
-    /// Records cannot be read. `seek` beyond them to go on.
+    /// Records are corrupt. Use `seek` to skip them.
     #[error("{partition} at offset {offset}: {error}")]
     Corrupt {
         /// The partition.
         partition: TopicPartition,
         /// The position.
         offset: i64,
-        /// What is wrong.
+        /// The decoding error.
         error: protocol::records::RecordsError,
     },
-    /// The member cannot be in its group. It tries to join again, unless another member has its `group_instance_id`.
+    /// Group membership failed. The member rejoins unless its `group_instance_id` was fenced.
     #[error(transparent)]
     Group(#[from] GroupError),
-    /// A request failed for good.
+    /// A request failed permanently.
     #[error(transparent)]
     Client(#[from] ClientError),
 }
 
-/// Why offsets were not committed.
+/// Error committing offsets.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum CommitError {
     /// The consumer has no group.
     #[error("the consumer has no group_id")]
     NoGroup,
-    /// The group has gone on without this member: the partitions may belong to somebody else now.
+    /// The group rebalanced without this member. Its partitions may have been reassigned.
     #[error("the group has a new generation: {0}")]
     Rebalanced(ApiError),
-    /// A request failed for good.
+    /// A request failed permanently.
     #[error(transparent)]
     Client(ClientError),
 }

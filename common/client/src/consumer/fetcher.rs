@@ -1,4 +1,4 @@
-//! The task of a consumer: finds positions, and keeps one fetch at each broker that leads assigned partitions.
+//! The consumer's background task: resolves positions and keeps one fetch in flight per leader.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -23,16 +23,15 @@ use crate::{ApiError, ClientError};
 
 /// The last version that names topics; later ones need ids.
 const LAST_VERSION_BY_NAME: i16 = 12;
-/// Longest wait of a fetch at the broker while some of its partitions have no room: they shall be fetched soon after
-/// there is room again.
+/// Maximum fetch wait while some partition buffers are full, so that they are refilled promptly.
 const WAIT_BESIDE_FULL_MS: u32 = 50;
-/// The broker may take this much longer to answer than it was told to wait.
+/// Response timeout in addition to the fetch's maximum wait.
 const ANSWER_GRACE: Duration = Duration::from_secs(30);
-/// Fetched but not given out: a partition is not fetched beyond this many times `max_partition_fetch_bytes`.
+/// Buffer limit per partition, in multiples of `max_partition_fetch_bytes`.
 const BUFFERED_FETCHES: usize = 2;
-/// Pause before a partition without a leader is looked at again.
+/// Backoff for a partition without a leader.
 const NO_LEADER_PAUSE: Duration = Duration::from_millis(200);
-/// How often it is looked whether missing topics exist now, or known ones are due for a look.
+/// Interval for checking missing topics and stale metadata.
 const WATCH_TOPICS_EVERY: Duration = Duration::from_secs(2);
 
 type Answer = Result<FetchResponse, ClientError>;
@@ -49,15 +48,15 @@ struct Fetcher {
     shared: Arc<Shared>,
     lane: Lane,
     events: FuturesUnordered<BoxFuture<'static, Event>>,
-    /// Brokers with a fetch under way.
+    /// Brokers with a fetch in flight.
     fetching: HashSet<i32>,
     stale: HashSet<Str>,
     /// Topics that were looked up because they were not known.
     tried: HashSet<Str>,
     refreshing: bool,
-    /// A broker that does not know that another one leads a partition now: the next look-up is at others.
+    /// A broker with stale leader metadata, avoided in the next refresh.
     outdated: Option<i32>,
-    /// When all topics were last looked up anew.
+    /// Time of the last full metadata refresh.
     refreshed: Instant,
     failures: u32,
 }
@@ -95,7 +94,7 @@ pub(super) async fn run(shared: Arc<Shared>) {
 }
 
 impl Fetcher {
-    /// Starts what can be started; gives the time to look again.
+    /// Starts all possible requests and returns the next wakeup time.
     fn start_work(&mut self) -> Option<Instant> {
         let now = Instant::now();
         let snapshot = self.shared.client.snapshot();
@@ -119,7 +118,7 @@ impl Fetcher {
             match ticket.leader {
                 Some(leader) if self.fetching.contains(&leader) => {}
                 Some(leader) => by_leader.entry(leader).or_default().push(ticket),
-                // Not known yet: when it has been looked up we come here again.
+                // Unknown topic: retry after the metadata lookup.
                 None if self.tried.insert(ticket.partition.topic.clone()) => {
                     self.stale.insert(ticket.partition.topic);
                 }
@@ -137,7 +136,7 @@ impl Fetcher {
         if leaderless.is_empty() { next } else { Some(now + NO_LEADER_PAUSE) }
     }
 
-    /// Asks new leaders whether their logs hold what was read.
+    /// Validates positions against new leaders.
     fn check(&self, unchecked: Vec<(Ticket, i32)>) {
         for (ticket, epoch) in unchecked {
             let client = self.shared.client.clone();
@@ -158,7 +157,7 @@ impl Fetcher {
         self.shared.config.max_partition_fetch_bytes.max(1) as usize * BUFFERED_FETCHES
     }
 
-    /// Not again before a pause, and with fresh metadata.
+    /// Backs off and refreshes metadata before retrying.
     fn delay(&mut self, tickets: &[Ticket], pause: Duration) {
         let now = Instant::now();
         let mut state = self.shared.state.lock();
@@ -198,7 +197,7 @@ impl Fetcher {
         }));
     }
 
-    /// Leaders change without an error, too: what is known of them must not grow old.
+    /// Refreshes stale metadata, because leaders can change without an error.
     fn refresh_when_old(&mut self, now: Instant) {
         if now.saturating_duration_since(self.refreshed)
             > self.shared.client.config().metadata_max_age()
@@ -230,7 +229,7 @@ impl Fetcher {
             Event::Checked(ticket, Ok(end)) => {
                 self.shared.state.lock().partitions.checked(&ticket, end);
             }
-            // A broker that cannot answer this never will. Fetches say themselves what is wrong with them.
+            // Validation will never succeed with this broker. The fetch reports any real problem.
             Event::Checked(ticket, Err(error)) if !error.is_retriable() => {
                 tracing::warn!(partition = %ticket.partition, %error,
                     "cannot validate the position with the new leader; continuing");
@@ -287,7 +286,7 @@ impl Fetcher {
             }
         };
         self.failures = 0;
-        // Old brokers answer about whichever topic has the name.
+        // Old brokers identify topics by name only.
         let by_name = response.responses.iter().any(|topic| !topic.topic.is_empty());
         let mut parts = index(response, tickets);
         for ticket in tickets {
@@ -342,8 +341,8 @@ impl Fetcher {
     }
 }
 
-/// Whether a position will be known later: the topic was deleted, or a broker does not know it yet, which newer metadata tells; or a
-/// transaction is about to commit offsets, and may run for long.
+/// Returns whether a position lookup may succeed later: the topic is deleted or not yet known, or a
+/// transactional offset commit is pending.
 fn is_to_be_waited_for(error: &ClientError) -> bool {
     let code = error.code();
     code == Some(ErrorCode::UNKNOWN_TOPIC_ID) || code == Some(ErrorCode::UNSTABLE_OFFSET_COMMIT)
@@ -383,7 +382,7 @@ fn request(
     (request, if every_id { i16::MAX } else { LAST_VERSION_BY_NAME })
 }
 
-/// The parts of an answer by topic and partition. Topics are named, or known by the ids they had when asked.
+/// Indexes a response by topic and partition, resolving topic ids through `tickets`.
 fn index(response: FetchResponse, tickets: &[Ticket]) -> HashMap<(Str, i32), PartitionData> {
     let mut parts = HashMap::new();
     for topic in response.responses {

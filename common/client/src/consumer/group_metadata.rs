@@ -7,24 +7,25 @@ use protocol::{ErrorCode, Str};
 use super::{CommitError, Consumer};
 use crate::{ApiError, TopicPartition};
 
-/// A member of a group as of one moment, for [`crate::TransactionalProducer::send_offsets_to_transaction`].
+/// Snapshot of group membership for [`crate::TransactionalProducer::send_offsets_to_transaction`].
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct GroupMetadata {
     /// The group.
     pub group_id: Str,
-    /// The generation, or the member's epoch; -1 outside of the group's assignment.
+    /// Generation or member epoch. -1 without group assignment.
     pub generation: i32,
-    /// The member's id; empty outside of the group's assignment.
+    /// Member id. Empty without group assignment.
     pub member_id: Str,
-    /// The member's lasting name, if it has one.
+    /// Instance id of a static member.
     pub instance_id: Option<Str>,
-    /// Of the last records that the member got.
+    /// Leader epochs of the last polled records.
     leader_epochs: HashMap<TopicPartition, i32>,
 }
 
 impl GroupMetadata {
-    /// For offsets of a group that has no members, as of a consumer that uses `assign`: the coordinator does not check who commits.
+    /// Creates metadata for a group without members, as with `assign`. The committer is not
+    /// validated.
     pub fn of_group(group_id: impl Into<Str>) -> Self {
         Self {
             group_id: group_id.into(),
@@ -35,22 +36,24 @@ impl GroupMetadata {
         }
     }
 
-    /// For a caller that commits less than it has polled: the leader epoch of the record before its offset, -1 when that is not known.
+    /// Sets the leader epoch of the record before the committed offset (-1 if unknown). Use when
+    /// committing less than was polled.
     pub fn set_leader_epoch(&mut self, partition: TopicPartition, leader_epoch: i32) {
         self.leader_epochs.insert(partition, leader_epoch);
     }
 
-    /// Leader epoch of the record before the position; -1 when it is not known.
+    /// Returns the leader epoch of the record before the position, or -1.
     pub(crate) fn leader_epoch(&self, partition: &TopicPartition) -> i32 {
         self.leader_epochs.get(partition).copied().unwrap_or(-1)
     }
 }
 
 impl Consumer {
-    /// In whose name a transactional producer commits this consumer's offsets. Ask for it after the `poll` that gave the records.
+    /// Returns the metadata for transactional offset commits. Call after the `poll` that returned
+    /// the records.
     ///
     /// # Errors
-    /// When the consumer has no group, or its partitions may belong to somebody else by now.
+    /// If the consumer has no group or may have lost its partitions.
     pub fn group_metadata(&self) -> Result<GroupMetadata, CommitError> {
         let shared = &self.shared;
         let coordinator = shared.coordinator.as_ref().ok_or(CommitError::NoGroup)?;

@@ -1,35 +1,36 @@
-//! A producer's leave to write what is made of a consumer's records.
+//! Leases that tie a producer's writes to a consumer's assignment.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use super::{Consumer, Shared};
 
-/// How often a producer that may not write at the moment asks again.
+/// Poll interval of a producer whose lease is uncertain.
 pub(crate) const ASK_AGAIN: Duration = Duration::from_millis(50);
 
-/// Lasts until the consumer loses its partitions to others, or is closed; see [`Consumer::lease`].
+/// Permission to write until the consumer loses its partitions or closes. See [`Consumer::lease`].
 #[derive(Debug, Clone)]
 pub struct Lease {
-    /// Weak: a producer must not keep a member in its group that nobody uses.
+    /// Weak, so that a producer does not keep a dropped consumer in its group.
     consumer: Weak<Shared>,
     losses: u64,
 }
 
-/// What a lease allows now.
+/// Current state of a lease.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Leave {
     Granted,
-    /// The partitions may be somebody else's: the coordinator has not been heard of for the session timeout.
+    /// No coordinator response within the session timeout. The partitions may be reassigned.
     Doubtful,
-    /// Will not be granted any more.
+    /// Permanently revoked.
     Ended,
 }
 
 impl Consumer {
-    /// A lease for a producer ([`crate::Producer::leased`]) that writes what is made of this consumer's records. It ends when
-    /// partitions are lost, and not when they are given up in order: flush the producer before that. After each
-    /// [`crate::RebalanceEvent::Assigned`] ask whether it [has ended](Lease::has_ended), and make another producer if so.
+    /// Returns a lease for a producer ([`crate::Producer::leased`]) of records derived from this
+    /// consumer. It ends when partitions are lost, but not when they are revoked, so flush before a
+    /// revocation. After each [`crate::RebalanceEvent::Assigned`], create a new producer if the
+    /// lease [has ended](Lease::has_ended).
     pub fn lease(&self) -> Lease {
         let losses = self.shared.state.lock().losses;
         Lease { consumer: Arc::downgrade(&self.shared), losses }
@@ -37,14 +38,14 @@ impl Consumer {
 }
 
 impl Lease {
-    /// Whether nothing will be written under it any more.
+    /// Returns whether the lease has ended permanently.
     pub fn has_ended(&self) -> bool {
         self.leave() == Leave::Ended
     }
 
     pub(crate) fn leave(&self) -> Leave {
         let Some(consumer) = self.consumer.upgrade() else { return Leave::Ended };
-        // First the membership: a loss meanwhile is noticed by the second question.
+        // Check membership first, so that the second check catches a concurrent loss.
         let is_member = consumer.is_member();
         if consumer.stop.is_cancelled() || consumer.state.lock().losses != self.losses {
             return Leave::Ended;

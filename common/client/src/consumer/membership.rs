@@ -1,4 +1,4 @@
-//! The consumer's side of its group: what it says, how it assigns as the leader, and how a rebalance reaches `poll`.
+//! The consumer's group protocol: subscription, leader assignment and passing rebalances to `poll`.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -21,7 +21,7 @@ use crate::{
     LostReason, StreamsMember, TopicPartition,
 };
 
-/// Holds the consumer weakly: the member must not keep a consumer alive that nobody uses.
+/// Holds the consumer weakly, so that the member does not keep it alive.
 struct Membership {
     consumer: Weak<Shared>,
 }
@@ -32,7 +32,6 @@ impl fmt::Debug for Membership {
     }
 }
 
-/// Joins the consumer's group.
 pub(super) fn start(shared: &Arc<Shared>, coordinator: &Arc<Coordinator>) -> GroupMember {
     let (coordinator, group, membership) = parts(shared, coordinator);
     match shared.is_classic {
@@ -153,8 +152,8 @@ impl GroupProtocol for Membership {
         let taken = self.consumer.upgrade().and_then(|c| c.state.lock().when_taken());
         Box::pin(async move {
             if let Some(taken) = taken {
-                // What the last generation took away must be given up first: nobody else has it yet. An error means that the consumer
-                // was closed, or that its partitions were lost.
+                // Finish the previous generation's revocation first: those partitions have no new
+                // owner yet. An error means that the consumer was closed or lost its partitions.
                 let _ = taken.await;
             }
             let staying = self.consumer.upgrade().map(|c| c.state.lock().still_wanted());
@@ -185,7 +184,7 @@ impl GroupProtocol for Membership {
             state.watch = Watch::Nothing;
         }
         if cooperates {
-            // The subscription may have changed since the member joined. It joins again for that, and would have to give these up.
+            // Skip topics unsubscribed since the join. The next rejoin would revoke them anyway.
             partitions.retain(|partition| state.subscription.contains(&partition.topic));
         }
         state.set_assigned(partitions, assigned.generation);
@@ -224,14 +223,15 @@ impl Shared {
         self.state.lock().strategy
     }
 
-    /// Whether a rebalance leaves partitions alone that stay, where the group allows it.
+    /// Returns whether the caller can keep partitions across a rebalance.
     fn keeps_partitions(&self) -> bool {
         let listener = self.state.lock().listener.clone();
         let is_chosen = self.strategy() == AssignmentStrategy::CooperativeSticky;
         listener.map_or(is_chosen, |listener| listener.keeps_partitions())
     }
 
-    /// Whether that is so in a classic group: only if it cannot use an assignor that knows nothing of present owners.
+    /// Returns whether classic rebalances are cooperative, which requires offering no eager
+    /// assignor.
     pub(super) fn cooperates(&self) -> bool {
         self.strategy() == AssignmentStrategy::CooperativeSticky && self.keeps_partitions()
     }
@@ -260,7 +260,7 @@ impl Shared {
         members.into_iter().zip(assigned).map(encode).collect()
     }
 
-    /// Partition counts of those topics that exist; a topic that does not is remembered with 0.
+    /// Returns each topic's partition count, or 0 for a missing topic.
     pub(super) async fn count_partitions(&self, topics: Vec<Str>) -> Result<Counts, ClientError> {
         if topics.is_empty() {
             return Ok(Counts::new());

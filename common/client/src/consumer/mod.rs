@@ -1,9 +1,9 @@
-//! The consumer: fetches assigned partitions in the background, gives records out by `poll`.
+//! The consumer, which fetches in the background and returns records from `poll`.
 //!
-//! `partitions`, `cursor` and `buffer` hold positions and what was fetched, without I/O; `fetcher` is the task that
-//! fetches and finds positions; `membership` is the consumer's side of its group; `rebalance` is the state of a
-//! rebalance; `assignor`, `sticky` and `wire` are what consumers of a group agree on. `poll` is the only place where a
-//! rebalance takes partitions away: between two polls the assignment stands still.
+//! `partitions`, `cursor` and `buffer` hold positions and fetched data, without I/O. `fetcher` is
+//! the background task. `membership` and `rebalance` handle the group, and `assignor`, `sticky` and
+//! `wire` implement the consumer protocol. Partitions are revoked only inside `poll`, so the
+//! assignment is stable between polls.
 
 mod assignor;
 mod buffer;
@@ -53,20 +53,20 @@ use partitions::Partitions;
 use rebalance::Rebalance;
 pub(crate) use wire::{assignment as encode_assignment, partitions_of as decode_assignment};
 
-/// A record that was read.
+/// A consumed record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConsumerRecord {
-    /// Its topic.
+    /// Topic name.
     pub topic: Str,
-    /// Its partition.
+    /// Partition index.
     pub partition: i32,
-    /// Its offset.
+    /// Offset in the partition.
     pub offset: i64,
-    /// Milliseconds since 1970.
+    /// Milliseconds since the Unix epoch.
     pub timestamp_ms: i64,
     /// The key.
     pub key: Option<Bytes>,
-    /// The value; `None` is a deletion in a compacted topic.
+    /// The value. `None` is a tombstone in a compacted topic.
     pub value: Option<Bytes>,
     /// Headers, in order; names may repeat.
     pub headers: Vec<(Str, Option<Bytes>)>,
@@ -85,46 +85,47 @@ impl ConsumerRecord {
         }
     }
 
-    /// Its partition.
+    /// Returns the record's topic and partition.
     pub fn topic_partition(&self) -> TopicPartition {
         TopicPartition { topic: self.topic.clone(), partition: self.partition }
     }
 }
 
-/// What a rebalance does to the assignment.
+/// A change to the assignment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RebalanceEvent {
-    /// These partitions will be given up at the next `poll`: commit before.
+    /// These partitions will be revoked in the next `poll`. Commit before then.
     Revoked(Vec<TopicPartition>),
-    /// These partitions are assigned now, all of them.
+    /// The complete new assignment.
     Assigned(Vec<TopicPartition>),
-    /// These partitions are gone: somebody else may have them, commits will be refused.
+    /// These partitions were lost and may be reassigned. Commits will be rejected.
     Lost(Vec<TopicPartition>),
 }
 
-/// Told of rebalances, from within `poll`. It may call the consumer's `commit`, `seek`, `pause`, but not `poll`.
+/// Rebalance callbacks, run inside `poll`. They may call `commit`, `seek` and `pause`, but not
+/// `poll`.
 pub trait RebalanceListener: Send + Sync + std::fmt::Debug + 'static {
-    /// Partitions are about to be given up; the member joins again when the future ends.
+    /// Called before partitions are revoked. The member rejoins when the future completes.
     fn revoked<'a>(&'a self, partitions: &'a [TopicPartition]) -> BoxFuture<'a, ()>;
 
-    /// Partitions were assigned; no records are given out before the future ends.
+    /// Called after partitions are assigned. No records are returned until the future completes.
     fn assigned<'a>(&'a self, partitions: &'a [TopicPartition]) -> BoxFuture<'a, ()>;
 
-    /// Whether partitions that stay are left alone in a rebalance, with their positions and what the listener holds of them. Then
-    /// `revoked` and `assigned` are told only which ones go and come. It needs a group whose coordinator assigns (see
-    /// [`Consumer::assigned_by_coordinator`]), or [`AssignmentStrategy::CooperativeSticky`]; in others every rebalance takes all partitions
-    /// away, as it does unless this is implemented.
+    /// Returns whether to rebalance incrementally. If so, retained partitions keep their positions
+    /// and state, and `revoked` and `assigned` receive only the changes. Requires
+    /// [`Consumer::assigned_by_coordinator`] or [`AssignmentStrategy::CooperativeSticky`].
+    /// Otherwise, and by default, every rebalance revokes all partitions.
     fn keeps_partitions(&self) -> bool {
         false
     }
 
-    /// Partitions were lost without notice. Unless implemented it is the same as `revoked`.
+    /// Called when partitions are lost. Defaults to `revoked`.
     fn lost<'a>(&'a self, partitions: &'a [TopicPartition]) -> BoxFuture<'a, ()> {
         self.revoked(partitions)
     }
 }
 
-/// Reads records. Clones are handles of the same consumer; it ends, leaving its group, when the last one is dropped.
+/// A Kafka consumer. Clones share it. Dropping the last one leaves the group.
 #[derive(Debug, Clone)]
 pub struct Consumer {
     shared: Arc<Shared>,
@@ -135,19 +136,19 @@ pub struct Consumer {
 struct Shared {
     client: Client,
     config: ConsumerConfig,
-    /// The members of the group assign, and not its coordinator.
+    /// Whether to use the classic protocol, with client-side assignment.
     is_classic: bool,
     coordinator: Option<Arc<Coordinator>>,
     state: Mutex<State>,
-    /// There may be something to fetch.
+    /// Wakes the fetcher.
     fetch: Notify,
-    /// There may be something to give out.
+    /// Wakes `poll`.
     arrived: Notify,
-    /// The subscription is new.
+    /// Signals a subscription change.
     new_subscription: Notify,
     /// One `poll` at a time.
     polling: tokio::sync::Mutex<()>,
-    /// `close` was called: a poll that waits shall end.
+    /// Cancelled by `close` to interrupt a waiting poll.
     closing: CancellationToken,
     stop: CancellationToken,
 }
@@ -162,48 +163,50 @@ struct State {
     /// See [`Consumer::limit_buffer`].
     buffer_limit: Option<usize>,
     rebalance: Rebalance,
-    /// The one of a classic group in which the partitions were assigned.
+    /// Classic group generation of the current assignment.
     generation: i32,
-    /// Those partitions that the listener was told to have.
+    /// Partitions reported to the listener as assigned.
     announced: Vec<TopicPartition>,
-    /// How often partitions were lost.
+    /// Number of times that partitions were lost.
     losses: u64,
-    /// How often partitions were given up or lost.
+    /// Number of times that partitions were revoked or lost.
     departures: u64,
     events: VecDeque<RebalanceEvent>,
-    /// What the next `poll` reports.
+    /// Errors for `poll` to return.
     errors: VecDeque<ConsumeError>,
     in_poll: bool,
     last_poll: Instant,
     last_auto_commit: Instant,
-    /// What this member looks after as the leader.
+    /// Topics that this member watches as group leader.
     watch: topic_watch::Watch,
     subscribed: subscribed::SubscribedTopics,
 }
 
 impl Consumer {
-    /// A consumer with nothing assigned. With [`Consumer::subscribe`] it joins its group as [`Consumer::assigned_by_coordinator`] does,
-    /// unless `group_instance_id`, `session_timeout_ms` or `heartbeat_interval_ms` is set: then as [`Consumer::classic`] does, where
-    /// these count.
+    /// Creates a consumer with no assignment. [`Consumer::subscribe`] behaves as with
+    /// [`Consumer::assigned_by_coordinator`], or as with [`Consumer::classic`] if
+    /// `group_instance_id`, `session_timeout_ms` or `heartbeat_interval_ms` is set.
     pub fn new(client: &Client, config: ConsumerConfig) -> Self {
         let is_classic = config.needs_classic_protocol();
         Self::start(client, config, is_classic)
     }
 
-    /// As [`Consumer::new`], but always under the classic protocol, Kafka's `group.protocol=classic`: the group's leader assigns the
-    /// partitions.
+    /// Like [`Consumer::new`], but always uses `group.protocol=classic`, where the group leader
+    /// assigns partitions.
     pub fn classic(client: &Client, config: ConsumerConfig) -> Self {
         Self::start(client, config, true)
     }
 
-    /// As [`Consumer::new`], but under the protocol of KIP-848, Kafka's `group.protocol=consumer`, whatever is set, if the cluster and
-    /// the group support it, and else under the classic one. The group's own `consumer.session.timeout.ms` counts, and its
-    /// `consumer.heartbeat.interval.ms`. After a crash a static member cannot join before its session is over.
+    /// Like [`Consumer::new`], but always prefers `group.protocol=consumer` (KIP-848), falling back
+    /// to classic if the cluster or group lacks support. The group's `consumer.session.timeout.ms`
+    /// and `consumer.heartbeat.interval.ms` apply. A crashed static member cannot rejoin until its
+    /// session expires.
     pub fn assigned_by_coordinator(client: &Client, config: ConsumerConfig) -> Self {
         Self::start(client, config, false)
     }
 
-    /// Spreads the group's partitions so, and not as [`ConsumerConfig::assignor`] says. To be called before [`Consumer::subscribe`].
+    /// Sets the strategy, overriding [`ConsumerConfig::assignor`]. Call before
+    /// [`Consumer::subscribe`].
     #[must_use]
     pub fn with_strategy(self, strategy: AssignmentStrategy) -> Self {
         self.shared.state.lock().strategy = strategy;
@@ -230,13 +233,13 @@ impl Consumer {
         Self { shared, _running: Arc::new(stop.drop_guard()) }
     }
 
-    /// Shares the topics' partitions with the other members of the group. Rebalances are told by
-    /// [`Consumer::take_rebalance_events`].
+    /// Subscribes to `topics` as a group member. [`Consumer::take_rebalance_events`] reports
+    /// rebalances.
     pub fn subscribe(&self, topics: Vec<String>) -> Result<(), ConsumeError> {
         self.subscribe_to(topics, None)
     }
 
-    /// As [`Consumer::subscribe`], with somebody to be told of rebalances.
+    /// Like [`Consumer::subscribe`], with a rebalance listener.
     pub fn subscribe_with(
         &self,
         topics: Vec<String>,
@@ -272,7 +275,7 @@ impl Consumer {
         Ok(())
     }
 
-    /// Reads exactly these partitions, outside any group's assignment. Those that stay keep their positions.
+    /// Assigns partitions manually. Partitions that remain assigned keep their positions.
     pub fn assign(&self, partitions: Vec<TopicPartition>) {
         let mut state = self.shared.state.lock();
         state.subscription.clear();
@@ -285,26 +288,26 @@ impl Consumer {
         self.shared.fetch.notify_one();
     }
 
-    /// The partitions that are assigned now.
+    /// Returns the current assignment.
     pub fn assignment(&self) -> Vec<TopicPartition> {
         self.shared.state.lock().partitions.ids()
     }
 
-    /// Rebalances since the last call, oldest first. Only without a [`RebalanceListener`]. After a `Revoked` event
-    /// `poll` returns at once, and the partitions are given up with the poll after that. After a `Lost` event it returns
-    /// at once, too.
+    /// Returns rebalance events since the last call, oldest first, unless there is a
+    /// [`RebalanceListener`]. `poll` returns immediately after a `Revoked` or `Lost` event. Revoked
+    /// partitions are released in the following poll.
     pub fn take_rebalance_events(&self) -> Vec<RebalanceEvent> {
         self.shared.state.lock().events.drain(..).collect()
     }
 
-    /// Goes on at an offset.
+    /// Sets the offset from which to read next.
     pub fn seek(&self, partition: &TopicPartition, offset: i64) -> Result<(), ConsumeError> {
         self.seek_behind(partition, offset, -1)
     }
 
-    /// As [`Consumer::seek`], for an offset behind a record that was read before, under the leader epoch of
-    /// [`Consumer::leader_epoch`]. If the partition has lost that record since, reading goes on where its log parts from the one
-    /// that was read, which may have other records at the same offsets.
+    /// Like [`Consumer::seek`], with the [`Consumer::leader_epoch`] of the previously read record.
+    /// If that record has been truncated, reading resumes where the logs diverge, so the same
+    /// offsets may hold different records.
     pub fn seek_behind(
         &self,
         partition: &TopicPartition,
@@ -316,54 +319,54 @@ impl Consumer {
         result
     }
 
-    /// The next `poll` goes on where the group has committed, as after an assignment.
+    /// Seeks to the group's committed offset, as after an assignment.
     pub fn seek_to_committed(&self, partition: &TopicPartition) -> Result<(), ConsumeError> {
         let result = self.shared.state.lock().partitions.seek_to_committed(partition);
         self.shared.fetch.notify_one();
         result
     }
 
-    /// The offset after the last record that `poll` gave; `None` while it is not known or not assigned.
+    /// Returns the offset after the last polled record, or `None` if unknown or unassigned.
     pub fn position(&self, partition: &TopicPartition) -> Option<i64> {
         self.shared.state.lock().partitions.position(partition)
     }
 
-    /// How many offsets the position is before the end of the partition, as of the last fetch; `None` before the first. For a consumer
-    /// of committed records the partition ends where its oldest open transaction begins.
+    /// Returns the lag as of the last fetch, or `None` before the first. With `read_committed`, lag
+    /// is measured to the last stable offset.
     pub fn current_lag(&self, partition: &TopicPartition) -> Option<i64> {
         self.shared.state.lock().partitions.lag(partition)
     }
 
-    /// The id of the topic that the partition's last records from `poll` belong to, before the first ones the id of the
-    /// topic that is read; `None` when the broker is too old to tell. When a topic is deleted and created again, it
-    /// changes in the `poll` that gives the first records of the new one, and not between two polls.
+    /// Returns the topic id of the partition's last polled records, or initially of the topic being
+    /// read. `None` if the broker does not support ids. For a recreated topic, the id changes only
+    /// in the `poll` that returns its first records.
     pub fn topic_id(&self, partition: &TopicPartition) -> Option<Uuid> {
         self.shared.state.lock().partitions.topic_id(partition)
     }
 
-    /// The leader epoch under which the partition's last records from `poll` were written: a `poll` gives records of one epoch
-    /// for each partition. Of two records at the same offset, the later one has the higher epoch. Before the first `poll` it is
-    /// that of the record before the position, if the group has committed it; `None` when it is not known.
+    /// Returns the leader epoch of the partition's last polled records, or `None` if unknown. Each
+    /// `poll` returns one epoch per partition. Of two records at the same offset, the later has the
+    /// higher epoch. Before the first `poll`, this is the committed epoch.
     pub fn leader_epoch(&self, partition: &TopicPartition) -> Option<i32> {
         self.shared.state.lock().partitions.leader_epoch(partition)
     }
 
-    /// Gives out no records of these partitions until they are resumed.
+    /// Stops returning records from these partitions until they are resumed.
     pub fn pause(&self, partitions: &[TopicPartition]) {
         self.shared.state.lock().partitions.set_paused(partitions, true);
     }
 
-    /// Ends a pause.
+    /// Resumes paused partitions.
     pub fn resume(&self, partitions: &[TopicPartition]) {
         self.shared.state.lock().partitions.set_paused(partitions, false);
         self.shared.fetch.notify_one();
         self.shared.arrived.notify_one();
     }
 
-    /// Commits offsets for the group: of each partition the offset of the *next* record to be read.
+    /// Commits, for each partition, the offset of the *next* record to read.
     ///
-    /// They count for the topics of [`Consumer::topic_id`]. If a topic was deleted since `poll` gave its last records,
-    /// its offsets are left out, and say nothing about another topic that has the name now.
+    /// Offsets apply to the topics identified by [`Consumer::topic_id`]. Those of a topic deleted
+    /// since its last polled records are skipped, even if it was recreated.
     pub async fn commit(&self, offsets: &[(TopicPartition, i64)]) -> Result<(), CommitError> {
         let position = |(partition, offset): &(TopicPartition, i64)| Position {
             partition: partition.clone(),
@@ -374,8 +377,8 @@ impl Consumer {
         self.shared.commit(offsets.iter().map(position).collect()).await
     }
 
-    /// As [`Consumer::commit`], for a caller that knows itself which topics its offsets belong to: each comes with its
-    /// topic's id (zero: whichever topic has the name now).
+    /// Like [`Consumer::commit`], with explicit topic ids. Zero means the current topic of that
+    /// name.
     pub async fn commit_with_topic_ids(
         &self,
         offsets: &[(TopicPartition, Uuid, i64)],
@@ -389,7 +392,7 @@ impl Consumer {
         self.shared.commit(offsets.iter().map(position).collect()).await
     }
 
-    /// What the group has committed; partitions without are left out.
+    /// Returns the committed offsets, omitting partitions that have none.
     pub async fn committed(
         &self,
         partitions: &[TopicPartition],
@@ -399,33 +402,35 @@ impl Consumer {
         Ok(partitions.iter().filter_map(|p| Some((p.clone(), found.get(p)?.0))).collect())
     }
 
-    /// Whether the consumer's assignment is still its own, as far as it can tell: a member of a group that has not heard
-    /// of its coordinator for the session timeout (because the process was stopped, for example) may have lost it to
-    /// others without knowing. When it has lost it, and has joined the group again since, its partitions count as lost
-    /// until `poll` has reported that. `poll` gives no records then; whoever writes something on behalf of the assignment
-    /// should ask before. Always true outside of a group.
+    /// Returns whether the consumer still owns its assignment, as far as it can tell. This is false
+    /// after a session timeout without a coordinator response, for example after a process pause.
+    /// Lost partitions stay lost until `poll` reports them, even after rejoining, and `poll`
+    /// returns no records meanwhile. Check this before writing on behalf of the assignment. Always
+    /// true outside a group.
     pub fn is_member(&self) -> bool {
         self.shared.is_member()
     }
 
-    /// Whether the coordinator has taken a request that this member of a group sent after `time`: until then another one with the same
-    /// `group_instance_id` could have its place. Always true outside of a group.
+    /// Returns whether the coordinator accepted a request sent after `time`. Until then, another
+    /// member with the same `group_instance_id` may have replaced this one. Always true outside a
+    /// group.
     pub fn is_confirmed_since(&self, time: Instant) -> bool {
         let member = self.shared.state.lock().member.clone();
         member.is_none_or(|member| member.is_confirmed_since(time))
     }
 
-    /// The id in the group; empty outside of one.
+    /// Returns the member id, which is empty outside a group.
     pub fn member_id(&self) -> Str {
         let member = self.shared.state.lock().member.clone();
         member.map_or(Str::EMPTY, |m| m.member_id())
     }
 
-    /// Gives up the partitions (telling the listener, committing if that is automatic), leaves the group and ends.
+    /// Revokes the partitions, notifying the listener and auto-committing if enabled, then leaves
+    /// the group.
     pub async fn close(&self) {
         self.shared.closing.cancel();
         let _one = self.shared.polling.lock().await;
-        // Still a member while it hands over, or its commits would be refused.
+        // Stay in the group during revocation, or commits would be rejected.
         let member = self.shared.state.lock().member.clone();
         if self.shared.has_lost() {
             self.shared.lose().await;
@@ -467,7 +472,7 @@ impl State {
         }
     }
 
-    /// Whether these partitions are assigned, and have been since there were so many departures.
+    /// Returns whether the partitions have stayed assigned since the counter was `departures`.
     fn has_kept(&self, positions: &[Position], departures: u64) -> bool {
         let assigned = self.partitions.ids();
         self.departures == departures && positions.iter().all(|p| assigned.contains(&p.partition))
@@ -476,13 +481,13 @@ impl State {
 
 impl Shared {
     fn is_member(&self) -> bool {
-        // The member has locks of its own.
+        // Release the state lock, because the member takes other locks.
         let member = self.state.lock().member.clone();
-        // In this order: the partitions count as lost before the member has its next generation.
+        // Order matters: partitions are marked lost before the member gets its next generation.
         member.as_ref().is_none_or(GroupMember::is_current) && !self.has_lost()
     }
 
-    /// Whether the partitions were lost and `poll` has not given them up yet.
+    /// Returns whether partitions were lost and `poll` has not handled that yet.
     fn has_lost(&self) -> bool {
         self.state.lock().has_lost()
     }
@@ -495,7 +500,7 @@ impl Shared {
         self.commit_within(positions, self.client.config().retry_timeout()).await
     }
 
-    /// Commits, and tries again for so long where it may succeed later.
+    /// Commits, retrying transient errors until the timeout.
     async fn commit_within(
         &self,
         positions: Vec<Position>,
@@ -512,23 +517,24 @@ impl Shared {
         loop {
             let member = self.state.lock().member.clone();
             let identity = match member.map(|member| member.identity()) {
-                // The coordinator would accept it: an empty group takes offsets from anybody, and a member that has joined again
-                // since it lost its partitions has a valid generation. Their next owner may have committed later offsets.
+                // The coordinator would accept this commit, since an empty group allows any
+                // committer and a rejoined member has a valid generation. It could overwrite the
+                // new owner's offsets.
                 Some(identity) if identity.generation < 0 || self.has_lost() => {
                     let error = ApiError::new(ErrorCode::UNKNOWN_MEMBER_ID);
                     return Err(CommitError::Rebalanced(error));
                 }
                 identity => identity.unwrap_or(Identity::NOBODY),
             };
-            // Under its present epoch the coordinator would take the offsets of a partition that is somebody else's by now. This is asked
-            // after the epoch was read: the next one comes only when the partition is given up.
+            // With the current epoch, the coordinator would accept offsets of a reassigned
+            // partition. Check after reading the epoch, which advances only after revocation.
             if let Some(error) = refusal.take()
                 && !self.state.lock().has_kept(&positions, departures)
             {
                 return Err(error);
             }
             match commit(coordinator, &identity, instance, positions.clone()).await {
-                // The answer to a heartbeat or join that brings a higher epoch or generation may be on its way.
+                // A heartbeat or join response with a newer epoch or generation may be in flight.
                 Err(error) if self.may_succeed_later(&error) => {
                     retry.again_later(error.clone()).await?;
                     refusal = Some(CommitError::from(error));
@@ -538,7 +544,7 @@ impl Shared {
         }
     }
 
-    /// Whether a commit was refused because it was made between two epochs or generations, in both of which the member may have the
+    /// Returns whether a commit failed during an epoch or generation change that may retain the
     /// partitions.
     fn may_succeed_later(&self, refusal: &ClientError) -> bool {
         match refusal.code() {
@@ -550,7 +556,7 @@ impl Shared {
         }
     }
 
-    /// Commits what `poll` gave; a failure is only logged, the next commit makes up for it.
+    /// Commits the polled positions. Failures are only logged, as the next commit covers them.
     async fn commit_positions(&self, patience: Duration) {
         let positions = self.state.lock().partitions.positions();
         if let Err(error) = self.commit_within(positions, patience).await {

@@ -1,5 +1,5 @@
-//! The partitions of a consumer: which there are, which are fetched next, whose records are given out. No I/O, and time is
-//! a parameter.
+//! A consumer's assigned partitions and their fetch and poll order. No I/O, and time is a
+//! parameter.
 
 use std::collections::{HashSet, VecDeque};
 use std::time::Instant;
@@ -18,18 +18,17 @@ use crate::group::commit::Position;
 struct Partition {
     id: TopicPartition,
     paused: bool,
-    /// The topic of the last records that the caller got: offsets that it commits belong to this one. Zero until the
-    /// first topic is known.
+    /// Topic id of the last polled records, to which commits apply. Zero until known.
     given_topic_id: Uuid,
-    /// Leader epoch of the last records that the caller got; -1 before the first.
+    /// Leader epoch of the last polled records. Initially -1.
     given_epoch: i32,
-    /// The number of the last fetch that began with this partition; 0 before the first.
+    /// Sequence number of the last fetch that listed this partition first. Initially 0.
     last_first_in: u64,
     cursor: Cursor,
 }
 
 impl Partition {
-    /// Leader epoch of what is right before the position: the last record, or something that nobody is shown, such as a marker.
+    /// Returns the leader epoch of the record or marker before the position.
     fn position_epoch(&self) -> i32 {
         match self.cursor.passed_epoch() {
             -1 => self.given_epoch,
@@ -41,10 +40,9 @@ impl Partition {
 #[derive(Debug, Default)]
 pub(super) struct Partitions {
     all: Vec<Partition>,
-    /// Whose records come first at the next poll.
+    /// Partition that comes first in the next poll.
     turn: usize,
     versions: u64,
-    /// How many fetches were sent.
     fetches: u64,
 }
 
@@ -85,19 +83,19 @@ impl Partitions {
         self.all.iter().find(|p| p.id == *id)
     }
 
-    /// The partition whose cursor sent a request, unless that has begun again since.
+    /// Returns the ticket's partition, unless its cursor has been reset.
     fn asker(&mut self, ticket: &Ticket) -> Option<&mut Partition> {
         let sent =
             |p: &&mut Partition| p.id == ticket.partition && p.cursor.version() == ticket.version;
         self.all.iter_mut().find(sent)
     }
 
-    /// The cursor that sent a request, unless it has begun again since.
+    /// Returns the ticket's cursor, unless it has been reset.
     fn sender(&mut self, ticket: &Ticket) -> Option<&mut Cursor> {
         self.asker(ticket).map(|partition| &mut partition.cursor)
     }
 
-    /// Goes on at `offset`, behind a record of the leader epoch `epoch`; -1 when that is not known.
+    /// Seeks to `offset`, after a record of leader epoch `epoch` (-1 if unknown).
     pub(super) fn seek(
         &mut self,
         id: &TopicPartition,
@@ -107,12 +105,12 @@ impl Partitions {
         self.begin_again(id, epoch, |cursor, version| cursor.restart_behind(offset, epoch, version))
     }
 
-    /// Goes on where the group has committed, else where the configuration says.
+    /// Seeks to the committed offset, falling back to the reset policy.
     pub(super) fn seek_to_committed(&mut self, id: &TopicPartition) -> Result<(), ConsumeError> {
         self.begin_again(id, -1, |cursor, version| cursor.restart(Start::Committed, version))
     }
 
-    /// Has the caller's position begin again, behind a record of the leader epoch `epoch`.
+    /// Resets the position, after a record of leader epoch `epoch`.
     fn begin_again(
         &mut self,
         id: &TopicPartition,
@@ -128,14 +126,14 @@ impl Partitions {
         Ok(())
     }
 
-    /// Pauses or resumes; partitions that are not assigned are passed over.
+    /// Pauses or resumes partitions, ignoring unassigned ones.
     pub(super) fn set_paused(&mut self, ids: &[TopicPartition], paused: bool) {
         for partition in self.all.iter_mut().filter(|p| ids.contains(&p.id)) {
             partition.paused = paused;
         }
     }
 
-    /// The offset after the last record that was given out; `None` while it is not known.
+    /// Returns the offset after the last polled record, if known.
     pub(super) fn position(&self, id: &TopicPartition) -> Option<i64> {
         self.find(id)?.cursor.position()
     }
@@ -144,24 +142,24 @@ impl Partitions {
         self.find(id)?.cursor.lag()
     }
 
-    /// Takes the end of the partition from the answer to a fetch.
+    /// Records the end offset from a fetch response.
     pub(super) fn set_end(&mut self, ticket: &Ticket, end: i64) {
         if let Some(cursor) = self.sender(ticket) {
             cursor.set_end(end);
         }
     }
 
-    /// The topic that offsets from the caller belong to; `None` while it is not known.
+    /// Returns the topic id to which the caller's offsets apply, if known.
     pub(super) fn topic_id(&self, id: &TopicPartition) -> Option<Uuid> {
         Some(self.find(id)?.given_topic_id).filter(|id| !id.is_zero())
     }
 
-    /// Leader epoch of the record before the position, which the caller got last, or begins behind; `None` when it is not known.
+    /// Returns the leader epoch of the last polled record or of the start position, if known.
     pub(super) fn leader_epoch(&self, id: &TopicPartition) -> Option<i32> {
         Some(self.find(id)?.given_epoch).filter(|epoch| *epoch >= 0)
     }
 
-    /// Leader epoch to be committed with an offset; -1 when it is not known.
+    /// Returns the leader epoch to commit with `offset`, or -1.
     pub(super) fn epoch_before(&self, id: &TopicPartition, offset: i64) -> i32 {
         self.find(id).map_or(-1, |partition| match partition.cursor.position() {
             Some(position) if position == offset => partition.position_epoch(),
@@ -169,7 +167,6 @@ impl Partitions {
         })
     }
 
-    /// Every known position.
     pub(super) fn positions(&self) -> Vec<Position> {
         let position = |p: &Partition| {
             Some(Position {
@@ -182,8 +179,7 @@ impl Partitions {
         self.all.iter().filter_map(position).collect()
     }
 
-    /// Follows the cluster's metadata: new leaders, and topics that were deleted and created again. A position in the old
-    /// topic says nothing about the new one, which is read from its beginning.
+    /// Applies leader changes from the metadata. A recreated topic is read from the beginning.
     pub(super) fn follow(&mut self, named: impl Fn(&TopicPartition) -> Option<Leadership>) {
         for partition in &mut self.all {
             let Some(named) = named(&partition.id) else { continue };
@@ -204,12 +200,12 @@ impl Partitions {
         }
     }
 
-    /// Requests to new leaders whether they hold what was read, each with the leader epoch of the last record.
+    /// Returns the positions to validate, each with its last record's leader epoch.
     pub(super) fn take_checks(&mut self, now: Instant) -> Vec<(Ticket, i32)> {
         self.all.iter_mut().filter_map(|p| p.cursor.take_check(&p.id, now)).collect()
     }
 
-    /// Where a new leader's log ends, as far as the epoch goes that was read.
+    /// Completes validation with the epoch's end offset on the new leader.
     pub(super) fn checked(&mut self, ticket: &Ticket, end: i64) {
         let version = self.next_version();
         if let Some(cursor) = self.sender(ticket) {
@@ -217,12 +213,12 @@ impl Partitions {
         }
     }
 
-    /// Searches for positions that are not known.
+    /// Returns the partitions that need an offset lookup.
     pub(super) fn take_searches(&mut self, now: Instant) -> Vec<(Ticket, Start)> {
         self.all.iter_mut().filter_map(|p| p.cursor.take_search(&p.id, now)).collect()
     }
 
-    /// Takes a position that was found, behind a record of this leader epoch (-1 when that is not known).
+    /// Sets a resolved position and the preceding record's leader epoch (-1 if unknown).
     pub(super) fn found(&mut self, ticket: &Ticket, (offset, epoch): (i64, i32)) {
         let version = self.next_version();
         let Some(partition) = self.asker(ticket) else { return };
@@ -230,11 +226,11 @@ impl Partitions {
         partition.given_epoch = epoch;
     }
 
-    /// Fetches that could be sent now; and the leaders of the partitions that are not fetched only because they have as much
-    /// as `room` bytes.
+    /// Returns the fetchable partitions, and the leaders of those skipped only because they buffer
+    /// `room` bytes.
     ///
-    /// The partitions take turns at being first: a broker fills its answer in this order, and only the first partition with
-    /// records gets a batch that is above the limits.
+    /// The first position rotates, because brokers fill responses in order and only the first
+    /// partition with records may exceed the size limits.
     pub(super) fn fetchable(&self, room: usize, now: Instant) -> (Vec<Ticket>, HashSet<i32>) {
         let open = self.all.iter().filter(|p| !p.paused);
         let fetches = open.filter_map(|p| Some((p, p.cursor.next_fetch(&p.id, now)?)));
@@ -245,17 +241,16 @@ impl Partitions {
         (tickets, full.into_iter().filter_map(|(_, ticket)| ticket.leader).collect())
     }
 
-    /// The bytes that were fetched and are not given out yet, without those of paused partitions.
+    /// Returns the buffered bytes, excluding paused partitions.
     pub(super) fn buffered_bytes(&self) -> usize {
         self.all.iter().filter(|p| !p.paused).map(|p| p.cursor.buffered_bytes()).sum()
     }
 
-    /// How many brokers lead the partitions.
     pub(super) fn count_leaders(&self) -> usize {
         self.all.iter().filter_map(|p| p.cursor.leader()).collect::<HashSet<_>>().len()
     }
 
-    /// These fetches are sent in one request.
+    /// Marks the partitions of one fetch request as in flight.
     pub(super) fn set_busy(&mut self, tickets: &[Ticket]) {
         self.fetches += 1;
         let fetch = self.fetches;
@@ -269,38 +264,38 @@ impl Partitions {
         }
     }
 
-    /// Takes what was fetched.
     pub(super) fn take_fetched(&mut self, ticket: &Ticket, fetched: Fetched) {
         if let Some(cursor) = self.sender(ticket) {
             cursor.take_fetched(fetched);
         }
     }
 
-    /// The leader does not have the offset: a new position must be found. False when a later leader must be asked instead.
+    /// Schedules an offset reset. Returns `false` if a newer leader must be asked instead.
     pub(super) fn out_of_range(&mut self, ticket: &Ticket) -> bool {
         self.sender(ticket).is_none_or(|cursor| cursor.out_of_range(ticket))
     }
 
-    /// A request failed: no other one about the partition before `until`.
+    /// Backs off the partition until `until` after a failed request.
     pub(super) fn failed(&mut self, ticket: &Ticket, now: Instant, until: Instant) {
         if let Some(cursor) = self.sender(ticket) {
             cursor.failed(now, until);
         }
     }
 
-    /// The answer named the topic by its name, and says nothing about its id.
+    /// Marks the topic id as unconfirmed after a response that used names.
     pub(super) fn doubt_topic(&mut self, ticket: &Ticket, now: Instant) {
         if let Some(cursor) = self.sender(ticket) {
             cursor.doubt_topic(now);
         }
     }
 
-    /// The next moment at which a delayed partition may go on.
+    /// Returns the time at which the next backoff ends.
     pub(super) fn next_delay(&self, now: Instant) -> Option<Instant> {
         self.all.iter().filter_map(|p| p.cursor.not_before()).filter(|at| *at > now).min()
     }
 
-    /// Up to `max` records, in turn of the partitions. Each is asked once, so that its records are of one leader epoch.
+    /// Takes up to `max` records round-robin. Visits each partition once, so its records share a
+    /// leader epoch.
     pub(super) fn take_records(
         &mut self,
         max: usize,
@@ -326,7 +321,7 @@ impl Partitions {
             }
             match given {
                 Ok(()) => {}
-                // What was read before the broken place is given out first.
+                // Return the records before the corruption first.
                 Err(_) if !records.is_empty() => break,
                 Err(error) => {
                     return Err(ConsumeError::Corrupt {
@@ -347,10 +342,9 @@ impl Partitions {
     }
 }
 
-/// Rebalance events that nobody takes are dropped, oldest first, beyond so many.
+/// Maximum queued rebalance events. The oldest are dropped.
 pub(super) const MAX_EVENTS: usize = 64;
 
-/// Adds to a queue of limited length.
 pub(super) fn push_limited<T>(queue: &mut VecDeque<T>, item: T) {
     if queue.len() >= MAX_EVENTS {
         queue.pop_front();

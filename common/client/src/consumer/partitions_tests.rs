@@ -7,10 +7,10 @@ use super::*;
 
 const ROOM: usize = 1000;
 const TOPIC: Uuid = Uuid([1; 16]);
-/// The topic that takes its name later.
+/// Id of the recreated topic.
 const NEXT: Uuid = Uuid([2; 16]);
 
-/// What a broker answers after everything that has happened so far.
+/// Returns freshly fetched metadata.
 fn named(topic_id: Uuid, epoch: i32) -> Option<Leadership> {
     let fetched = Instant::now() + Duration::from_secs(1);
     Some(Leadership { topic_id, leader: Some(1), epoch, fetched })
@@ -24,7 +24,6 @@ fn fetched(base_offset: i64, count: usize) -> Fetched {
     fetched_of(-1, base_offset, count)
 }
 
-/// Records that were written under a leader epoch.
 fn fetched_of(epoch: i32, base_offset: i64, count: usize) -> Fetched {
     let mut builder = BatchBuilder::new(Compression::None);
     builder.set_partition_leader_epoch(epoch);
@@ -58,7 +57,7 @@ fn offsets(partitions: &mut Partitions, max: usize) -> Vec<(i32, i64)> {
 }
 
 #[test]
-fn the_next_fetch_begins_behind_what_was_fetched_while_the_position_follows_the_caller() {
+fn fetch_offset_advances_independently_of_position() {
     let mut p = partitions(1);
     let tickets = fetch(&mut p);
     assert!(fetch(&mut p).is_empty(), "one fetch at a time");
@@ -70,7 +69,7 @@ fn the_next_fetch_begins_behind_what_was_fetched_while_the_position_follows_the_
 }
 
 #[test]
-fn an_answer_from_before_a_seek_or_another_assignment_is_not_taken() {
+fn discards_response_from_before_seek_or_reassignment() {
     let mut p = partitions(2);
     let tickets = fetch(&mut p);
     p.seek(&id(0), 10, -1).unwrap();
@@ -86,7 +85,7 @@ fn an_answer_from_before_a_seek_or_another_assignment_is_not_taken() {
 }
 
 #[test]
-fn a_full_partition_is_not_fetched_and_a_paused_one_is_not_given_out() {
+fn full_partition_is_not_fetched_and_paused_one_is_not_polled() {
     let mut p = partitions(2);
     p.follow(|_| named(TOPIC, 0));
     for ticket in fetch(&mut p) {
@@ -101,7 +100,7 @@ fn a_full_partition_is_not_fetched_and_a_paused_one_is_not_given_out() {
 }
 
 #[test]
-fn partitions_take_turns() {
+fn polls_partitions_round_robin() {
     let mut p = partitions(3);
     for ticket in fetch(&mut p) {
         p.take_fetched(&ticket, fetched(0, 4));
@@ -111,7 +110,7 @@ fn partitions_take_turns() {
 }
 
 #[test]
-fn what_was_fetched_is_given_out_before_a_lost_position_is_found_anew() {
+fn drains_buffer_before_offset_reset() {
     let mut p = partitions(1);
     let tickets = fetch(&mut p);
     p.take_fetched(&tickets[0], fetched(0, 2));
@@ -123,7 +122,7 @@ fn what_was_fetched_is_given_out_before_a_lost_position_is_found_anew() {
 }
 
 #[test]
-fn a_failed_fetch_waits() {
+fn failed_fetch_backs_off() {
     let mut p = partitions(1);
     let now = Instant::now();
     let later = now + Duration::from_secs(5);
@@ -135,7 +134,7 @@ fn a_failed_fetch_waits() {
 }
 
 #[test]
-fn nothing_is_taken_for_a_partition_that_is_not_assigned() {
+fn ignores_unassigned_partition() {
     let mut p = partitions(1);
     assert!(matches!(p.seek(&id(7), 0, -1), Err(ConsumeError::NotAssigned(_))));
     let ticket = Ticket { partition: id(7), ..fetch(&mut p).remove(0) };
@@ -152,7 +151,7 @@ fn refuse(p: &mut Partitions) {
 }
 
 #[test]
-fn a_position_does_not_move_to_another_topic_of_the_same_name() {
+fn position_does_not_carry_over_to_recreated_topic() {
     let mut p = partitions(1);
     p.follow(|_| named(TOPIC, 0));
     let tickets = fetch(&mut p);
@@ -168,7 +167,7 @@ fn a_position_does_not_move_to_another_topic_of_the_same_name() {
     let (ticket, start) = p.take_searches(Instant::now()).remove(0);
     assert_eq!((start, ticket.topic_id), (Start::NewTopic, NEXT));
     p.found(&ticket, (0, -1));
-    // What the caller commits now is still of the old topic, until it has records of the new one.
+    // Commits apply to the old topic until records of the new one are polled.
     assert_eq!((p.position(&id(0)), p.topic_id(&id(0))), (Some(0), Some(TOPIC)));
     let tickets = fetch(&mut p);
     p.take_fetched(&tickets[0], fetched(0, 1));
@@ -177,12 +176,12 @@ fn a_position_does_not_move_to_another_topic_of_the_same_name() {
 }
 
 #[test]
-fn a_broker_that_lags_behind_leads_nobody_back_to_a_deleted_topic() {
+fn stale_metadata_does_not_revert_to_deleted_topic() {
     let mut p = partitions(1);
     p.follow(|_| named(NEXT, 0));
     let tickets = fetch(&mut p);
     p.take_fetched(&tickets[0], fetched(0, 3));
-    // Neither to its records nor to its leader epoch.
+    // Neither its records nor its leader epoch are used.
     p.follow(|_| named(TOPIC, 7));
     let tickets = fetch(&mut p);
     let asked = (tickets[0].topic_id, tickets[0].leader_epoch, tickets[0].offset);
@@ -194,7 +193,7 @@ fn a_broker_that_lags_behind_leads_nobody_back_to_a_deleted_topic() {
 }
 
 #[test]
-fn an_answer_that_names_no_ids_does_not_keep_a_deleted_topic() {
+fn response_without_ids_does_not_confirm_deleted_topic() {
     let mut p = partitions(1);
     p.follow(|_| named(TOPIC, 0));
     let tickets = fetch(&mut p);
@@ -205,17 +204,17 @@ fn an_answer_that_names_no_ids_does_not_keep_a_deleted_topic() {
 }
 
 #[test]
-fn a_consumer_that_began_with_a_deleted_topic_finds_the_one_that_is_there() {
+fn consumer_started_on_deleted_topic_switches_to_recreated_one() {
     let mut p = Partitions::default();
     p.set(&[id(0)], true);
-    // Before anything is known of a position, the newest answer counts.
+    // Without a position, the latest metadata wins.
     for topic in [NEXT, TOPIC, NEXT] {
         p.follow(|_| named(topic, 0));
         assert_eq!(p.topic_id(&id(0)), Some(topic));
     }
     let (ticket, start) = p.take_searches(Instant::now()).remove(0);
     assert_eq!((ticket.topic_id, start), (NEXT, Start::Committed));
-    // Afterwards a topic is left when its leader refuses it, whatever was believed before.
+    // With a position, the topic changes once its leader rejects a fetch.
     p.found(&ticket, (5, -1));
     for topic in [TOPIC, NEXT] {
         let before = Instant::now();
@@ -230,7 +229,7 @@ fn a_consumer_that_began_with_a_deleted_topic_finds_the_one_that_is_there() {
 }
 
 #[test]
-fn a_new_leader_is_asked_whether_it_has_what_was_read() {
+fn validates_position_after_leader_change() {
     let now = Instant::now();
     let mut p = partitions(1);
     p.follow(|_| named(TOPIC, 3));
@@ -250,7 +249,7 @@ fn a_new_leader_is_asked_whether_it_has_what_was_read() {
     assert_eq!(offsets(&mut p, 9), [(0, 4)], "what was fetched stays");
 
     p.follow(|_| named(TOPIC, 6));
-    // The answer of the old leader comes late.
+    // The old leader's response arrives late.
     p.take_fetched(&tickets[0], Fetched::new(Bytes::new(), Vec::new()));
     let (ticket, _) = p.take_checks(now).remove(0);
     p.follow(|_| named(TOPIC, 7));
@@ -263,7 +262,7 @@ fn a_new_leader_is_asked_whether_it_has_what_was_read() {
 }
 
 #[test]
-fn a_new_leader_is_not_asked_about_what_was_read_before_a_jump() {
+fn does_not_validate_epoch_from_before_position_jump() {
     let now = Instant::now();
     let mut p = partitions(1);
     p.follow(|_| named(TOPIC, 3));
@@ -310,7 +309,7 @@ fn a_poll_takes_from_every_partition_once() {
 }
 
 #[test]
-fn a_leader_is_asked_whether_it_has_what_was_read_before_a_seek() {
+fn validates_position_after_seek_with_epoch() {
     let now = Instant::now();
     let mut p = partitions(1);
     p.seek(&id(0), 900, 3).unwrap();
@@ -329,7 +328,7 @@ fn a_leader_is_asked_whether_it_has_what_was_read_before_a_seek() {
 }
 
 #[test]
-fn a_leader_from_before_the_position_does_not_set_it_back() {
+fn stale_leader_does_not_reset_position() {
     let now = Instant::now();
     let mut p = Partitions::default();
     p.set(&[id(0)], true);
@@ -350,13 +349,13 @@ fn a_leader_from_before_the_position_does_not_set_it_back() {
     p.follow(led(2, 6));
     let tickets = fetch(&mut p);
     assert_eq!((tickets[0].leader, tickets[0].offset), (Some(2), 100));
-    // This one knows.
+    // This leader is current.
     assert!(p.out_of_range(&tickets[0]));
     assert_eq!(p.take_searches(now)[0].1, Start::OutOfRange);
 }
 
 #[test]
-fn a_marker_has_an_epoch_of_its_own() {
+fn tracks_leader_epoch_of_marker() {
     let mut p = partitions(1);
     let ticket = fetch(&mut p).remove(0);
     p.take_fetched(&ticket, fetched_of(3, 0, 10));
@@ -379,7 +378,7 @@ fn a_marker_has_an_epoch_of_its_own() {
 }
 
 #[test]
-fn each_partition_in_turn_is_the_first_of_a_fetch() {
+fn rotates_first_partition_of_fetch() {
     let mut p = partitions(3);
     let mut first = Vec::new();
     for _ in 0..6 {

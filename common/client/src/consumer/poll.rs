@@ -7,11 +7,11 @@ use super::rebalance::{Step, split};
 use super::{ConsumeError, Consumer, ConsumerRecord, RebalanceEvent, Shared, State};
 use crate::TopicPartition;
 
-/// How often a poll that may give nothing out, for want of an answer of the coordinator, looks again.
+/// Recheck interval while `poll` waits for the coordinator to confirm membership.
 const MEMBERSHIP_CHECK: Duration = Duration::from_millis(50);
 
 impl State {
-    /// The next error that `poll` returns. If it is a refused join, the member tries to join again, as with Kafka's consumer.
+    /// Returns the next error for `poll`. A rejected join is then retried, as in Kafka's consumer.
     fn next_error(&mut self) -> Option<ConsumeError> {
         let error = self.errors.pop_front()?;
         if joins_again(&error)
@@ -23,8 +23,8 @@ impl State {
     }
 }
 
-/// Whether the member tries to join again after this error. It does not when another member has its `group.instance.id`:
-/// the two would fence each other again and again.
+/// Returns whether to rejoin after `error`. Two members with one `group.instance.id` would keep
+/// fencing each other.
 fn joins_again(error: &ConsumeError) -> bool {
     match error {
         ConsumeError::Group(error) => !error.is_replaced(),
@@ -51,8 +51,8 @@ impl Drop for InPoll<'_> {
 }
 
 impl Consumer {
-    /// Records that have arrived, waiting up to `timeout` for the first; empty when there are none, or when a
-    /// rebalance needs the caller's attention ([`Consumer::take_rebalance_events`]).
+    /// Returns fetched records, waiting up to `timeout` for the first. The result is empty on
+    /// timeout or when a rebalance needs handling ([`Consumer::take_rebalance_events`]).
     pub async fn poll(&self, timeout: Duration) -> Result<Vec<ConsumerRecord>, ConsumeError> {
         let shared = &*self.shared;
         let _one = shared.polling.lock().await;
@@ -79,7 +79,8 @@ impl Consumer {
                     Vec::new()
                 }
             };
-            // Also without records there may be room now: for example, those of an aborted transaction were dropped.
+            // Buffer space may be free even without records, for example after dropping aborted
+            // ones.
             shared.fetch.notify_one();
             if !records.is_empty() {
                 return Ok(records);
@@ -110,15 +111,15 @@ impl Shared {
             due
         };
         if due {
-            // Reading does not wait for the end of a rebalance: the next one makes up for it.
+            // Do not block on a rebalance. The next commit covers these offsets.
             self.commit_positions(Duration::ZERO).await;
         }
     }
 
-    /// Does what a rebalance asks for; true when the caller has to be given a chance to act first.
+    /// Runs pending rebalance steps. Returns `true` if the caller must act first.
     ///
-    /// The future of `poll` may be dropped at any await: what is asked for stays asked for until it is done, so that
-    /// the next poll does it (and may tell a listener twice).
+    /// Cancel safe: a step stays pending until it completes, so the next poll repeats it and may
+    /// notify a listener twice.
     async fn rebalance(&self) -> bool {
         loop {
             let (step, listener) = {
@@ -138,7 +139,7 @@ impl Shared {
                     {
                         let mut state = self.state.lock();
                         if state.rebalance.step() != step {
-                            // The member has given this assignment up meanwhile.
+                            // The assignment was revoked in the meantime.
                             continue;
                         }
                         state.partitions.set(ids, true);
@@ -146,7 +147,8 @@ impl Shared {
                     }
                     if let Some(listener) = listener {
                         listener.assigned(&new).await;
-                        // Also when there is another assignment by now: only what is new in that one is to be told.
+                        // Record this even if a newer assignment arrived, so that only its
+                        // additions are announced.
                         self.state.lock().announced.clone_from(ids);
                     }
                     self.fetch.notify_one();
@@ -166,7 +168,7 @@ impl Shared {
         }
     }
 
-    /// Gives the partitions up in order, but for those that stay.
+    /// Revokes all partitions except `staying`.
     pub(super) async fn hand_over(&self, staying: &[TopicPartition]) {
         let (ids, listener) = {
             let state = self.state.lock();
@@ -184,8 +186,8 @@ impl Shared {
         self.state.lock().give_up(staying);
     }
 
-    /// Gives up partitions that another member may have now, so it commits nothing. True when it has added an event, which
-    /// the caller has to handle.
+    /// Drops lost partitions without committing. Returns `true` if it queued an event for the
+    /// caller.
     pub(super) async fn lose(&self) -> bool {
         let (ids, listener) = {
             let mut state = self.state.lock();

@@ -11,7 +11,7 @@ fn partitions(numbers: &[i32]) -> Vec<TopicPartition> {
     numbers.iter().map(|number| TopicPartition::new("t", *number)).collect()
 }
 
-/// Gets another partition while it is told of the first ones.
+/// A listener that is assigned another partition during its first callback.
 #[derive(Debug)]
 struct Slow {
     consumer: Weak<Shared>,
@@ -38,8 +38,8 @@ impl RebalanceListener for Slow {
 }
 
 #[tokio::test]
-async fn a_listener_that_keeps_partitions_is_told_of_each_once() {
-    // Accepts connections, and answers nothing.
+async fn incremental_listener_is_notified_once_per_partition() {
+    // Accepts connections but never responds.
     let broker = TcpListener::bind("127.0.0.1:0").unwrap();
     let client = Client::new(ClientConfig::new(&broker.local_addr().unwrap().to_string()));
     let consumer = Consumer::new(&client, ConsumerConfig::default());

@@ -1,4 +1,4 @@
-//! Where partitions without a position begin: what the group committed, else what the configuration says.
+//! Resolves missing positions from committed offsets or the reset policy.
 
 use protocol::{ErrorCode, Str, Uuid};
 
@@ -12,12 +12,10 @@ use crate::{ClientError, TopicPartition};
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 
-/// What became of the search for a partition's position: the offset, and the leader epoch of the record before it (-1 when that is
-/// not known).
+/// Result of a position lookup: the offset and the preceding record's leader epoch, or -1.
 pub(super) type Found = (Ticket, Result<(i64, i32), ConsumeError>);
 
 impl Shared {
-    /// Finds positions.
     pub(super) async fn find_positions(&self, lost: Vec<(Ticket, Start)>) -> Vec<Found> {
         let committed = match self.find_committed(&lost).await {
             Ok(committed) => committed,
@@ -57,7 +55,7 @@ impl Shared {
         }
     }
 
-    /// The partitions with the ids of their topics; of those that are not known yet the cluster is asked once.
+    /// Pairs the partitions with their topic ids, fetching unknown ids once.
     async fn with_topic_ids(&self, tickets: &[&Ticket]) -> Vec<(TopicPartition, Uuid)> {
         let unknown = tickets.iter().filter(|ticket| ticket.topic_id.is_zero());
         let unknown = by_topic(unknown.map(|ticket| (ticket.partition.topic.clone(), ())));
@@ -72,7 +70,7 @@ impl Shared {
         tickets.iter().map(|ticket| (ticket.partition.clone(), id(ticket))).collect()
     }
 
-    /// Whether a partition without a position belongs to a topic that is younger than the consumer's beginning.
+    /// Returns whether the partition's topic was created after the consumer started.
     fn is_new(&self, ticket: &Ticket, start: Start) -> bool {
         let topic = &ticket.partition.topic;
         let id = || match ticket.topic_id {
@@ -89,7 +87,7 @@ impl Shared {
     async fn reset(&self, tickets: Vec<(Ticket, Start)>) -> Vec<Found> {
         let timestamp: fn(bool) -> i64 = match self.config.auto_offset_reset {
             AutoOffsetReset::Earliest => |_| EARLIEST,
-            // Everything in a topic that was made since is later than the consumer's beginning.
+            // All records of a newer topic were produced after the consumer started.
             AutoOffsetReset::Latest => |is_new| if is_new { EARLIEST } else { LATEST },
             AutoOffsetReset::None => {
                 let fail = |(ticket, start): (Ticket, Start)| {

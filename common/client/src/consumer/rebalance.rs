@@ -1,8 +1,8 @@
-//! The state of a rebalance: the member's task starts it, and `poll` does what it needs.
+//! Rebalance state. The member task starts a rebalance and `poll` executes its steps.
 //!
-//! An eager member gives up all partitions before it joins the next generation. One that cooperates (KIP-429) keeps them, and says so
-//! when it joins. What the generation does not assign to it again it gives up then, and joins once more: only then others can
-//! have it.
+//! An eager member revokes all partitions before joining. A cooperative member (KIP-429) keeps them
+//! and reports them as owned. It then revokes those no longer assigned to it and rejoins, so that
+//! they can be reassigned.
 
 use std::collections::HashSet;
 
@@ -17,13 +17,18 @@ use crate::TopicPartition;
 pub(super) enum Rebalance {
     #[default]
     None,
-    /// The member's task wants the partitions back, but for those that stay.
-    Wanted { done: oneshot::Sender<()>, staying: Vec<TopicPartition> },
-    /// The caller was told by an event which ones, and gives them back with the next `poll`.
-    Told { done: oneshot::Sender<()>, staying: Vec<TopicPartition> },
-    /// They were lost.
+    /// The member task requested revocation of all partitions except `staying`.
+    Wanted {
+        done: oneshot::Sender<()>,
+        staying: Vec<TopicPartition>,
+    },
+    /// The caller got a revocation event. The next `poll` releases the partitions.
+    Told {
+        done: oneshot::Sender<()>,
+        staying: Vec<TopicPartition>,
+    },
     Lost,
-    /// There are new ones.
+    /// A new assignment is pending.
     Assigned(Assignment),
 }
 
@@ -31,31 +36,31 @@ pub(super) enum Rebalance {
 pub(super) struct Assignment {
     ids: Vec<TopicPartition>,
     first: First,
-    /// The member has to join again when this is done, so that others can have what it gave up.
+    /// Whether to rejoin afterwards, so that revoked partitions can be reassigned.
     joins_again: bool,
-    /// It has the same partitions as before.
+    /// Whether the assignment is unchanged.
     is_same: bool,
     /// The next rebalance waits for this one.
     done: Option<oneshot::Sender<()>>,
 }
 
-/// What is done about the partitions of before an assignment.
+/// Handling of the previous partitions before a new assignment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum First {
     Nothing,
-    /// They were lost, which was not reported yet.
+    /// Report them as lost.
     Lose,
-    /// Those that are not assigned again are given up.
+    /// Revoke those that are no longer assigned.
     GiveUp,
-    /// As `GiveUp`; the caller was told by an event.
+    /// Like `GiveUp`, after the caller got the event.
     GiveUpTold,
 }
 
-/// What `poll` has to do about a rebalance.
+/// A rebalance step for `poll` to execute.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Step {
     None,
-    /// All partitions but these.
+    /// Revoke all partitions except these.
     HandOver(Vec<TopicPartition>),
     Lose,
     Take(Vec<TopicPartition>),
@@ -88,23 +93,24 @@ pub(super) fn split(
 }
 
 impl State {
-    /// What the member says when it joins: its topics, and the partitions that it keeps.
+    /// Returns the subscription and owned partitions to send when joining.
     pub(super) fn said_when_joining(&self) -> Subscription {
         let topics = self.subscription.clone();
         let owned = self.kept();
-        // Who has none says nothing of its generation: a member with nothing new to say starts no rebalance.
+        // Omit the generation if nothing is owned, so that unchanged metadata triggers no
+        // rebalance.
         let generation = if owned.is_empty() { NO_GENERATION } else { self.generation };
         Subscription { topics, owned, generation }
     }
 
-    /// The partitions from an earlier generation.
+    /// Returns the partitions retained from an earlier generation.
     fn kept(&self) -> Vec<TopicPartition> {
         let is_kept = self.generation != NO_GENERATION && !self.has_lost();
         if is_kept { self.partitions.ids() } else { Vec::new() }
     }
 
-    /// Partitions are assigned, all that there are: in a generation of a classic group, or by the coordinator (`NO_GENERATION`), which
-    /// has those given up before that go.
+    /// Sets the complete assignment of a classic generation. Server-side assignment passes
+    /// `NO_GENERATION` and has already revoked the removed partitions.
     pub(super) fn set_assigned(&mut self, ids: Vec<TopicPartition>, generation: i32) {
         let (staying, gone) = split(self.kept(), &ids);
         let first = if self.has_lost() {
@@ -124,7 +130,8 @@ impl State {
         });
     }
 
-    /// What is returned ends when `poll` has dealt with the last assignment; `None`: it has.
+    /// Returns a receiver that completes once `poll` has applied the assignment, or `None` if it
+    /// has.
     pub(super) fn when_taken(&mut self) -> Option<oneshot::Receiver<()>> {
         let Rebalance::Assigned(assignment) = &mut self.rebalance else { return None };
         let (done, wait) = oneshot::channel();
@@ -132,15 +139,15 @@ impl State {
         Some(wait)
     }
 
-    /// The partitions whose topics are still subscribed to.
+    /// Returns the partitions of topics that are still subscribed.
     pub(super) fn still_wanted(&self) -> Vec<TopicPartition> {
         let mut ids = self.partitions.ids();
         ids.retain(|id| self.subscription.contains(&id.topic));
         ids
     }
 
-    /// Asks for the partitions back, but for those that stay. What is returned ends when `poll` has given them up; `None`: there are
-    /// none.
+    /// Requests revocation of all but the retained partitions. Returns a receiver that completes
+    /// once `poll` has revoked them, or `None` if there are none.
     pub(super) fn want_back(
         &mut self,
         staying: Vec<TopicPartition>,
@@ -150,7 +157,7 @@ impl State {
             return None;
         }
         if split(self.partitions.ids(), &staying).1.is_empty() {
-            // An assignment that `poll` has not seen yet is given up without a word.
+            // Silently drop an assignment that `poll` has not seen.
             self.rebalance = Rebalance::None;
             return None;
         }
@@ -159,7 +166,6 @@ impl State {
         Some(wait)
     }
 
-    /// The partitions are somebody else's.
     pub(super) fn set_lost(&mut self) {
         self.rebalance = Rebalance::Lost;
         self.generation = NO_GENERATION;
@@ -167,7 +173,7 @@ impl State {
         self.departures += 1;
     }
 
-    /// Whether partitions were lost that `poll` has not given up yet.
+    /// Returns whether partitions were lost and `poll` has not handled that yet.
     pub(super) fn has_lost(&self) -> bool {
         match &self.rebalance {
             Rebalance::Lost => true,
@@ -176,7 +182,7 @@ impl State {
         }
     }
 
-    /// Where nobody listens: reports by an event which partitions are to be given up. True if it has.
+    /// Queues a revocation event if there is no listener. Returns whether it did.
     pub(super) fn report_revocation(&mut self) -> bool {
         let staying = match &self.rebalance {
             _ if self.listener.is_some() => return false,
@@ -196,7 +202,7 @@ impl State {
         true
     }
 
-    /// Gives up all partitions but these.
+    /// Releases all partitions except `staying`.
     pub(super) fn give_up(&mut self, staying: &[TopicPartition]) {
         let (kept, _) = split(self.partitions.ids(), staying);
         self.departures += 1;
@@ -204,17 +210,17 @@ impl State {
         self.announced = split(std::mem::take(&mut self.announced), &kept).0;
     }
 
-    /// Takes note that a step was done, unless the rebalance has gone on meanwhile. True if the member has to join again.
+    /// Completes `step` unless it was superseded. Returns whether the member must rejoin.
     pub(super) fn done_with(&mut self, step: &Step) -> bool {
         if self.rebalance.step() != *step {
             return false;
         }
         match std::mem::take(&mut self.rebalance) {
             Rebalance::Wanted { done, .. } | Rebalance::Told { done, .. } => {
-                // Nobody waits any more if the member was lost meanwhile.
+                // The receiver is gone if membership was lost in the meantime.
                 let _ = done.send(());
             }
-            // The old partitions are given up: the new ones can be taken.
+            // The old partitions are revoked, so the new ones can be assigned.
             Rebalance::Assigned(assignment) if assignment.first != First::Nothing => {
                 self.rebalance =
                     Rebalance::Assigned(Assignment { first: First::Nothing, ..assignment });

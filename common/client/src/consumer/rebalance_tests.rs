@@ -12,7 +12,7 @@ fn ids(numbers: &[i32]) -> Vec<TopicPartition> {
     numbers.iter().map(|number| TopicPartition::new("t", *number)).collect()
 }
 
-/// A member without a listener, whose events nobody needs.
+/// A simulated member without a listener.
 struct Peer {
     id: Str,
     assignor: AssignmentStrategy,
@@ -27,7 +27,7 @@ impl Peer {
         Self { id: Str::from(format!("{id:04}")), assignor, state, wants_to_join: true }
     }
 
-    /// What `Consumer::poll` does about a rebalance.
+    /// Mimics the rebalance handling of `Consumer::poll`.
     fn poll(&mut self) {
         let state = &mut self.state;
         while !state.report_revocation() {
@@ -49,7 +49,7 @@ impl Peer {
         }
     }
 
-    /// Gives up what it may not keep, and says what it has.
+    /// Revokes partitions as required and returns the join metadata.
     fn join(&mut self) -> Member {
         let staying = if self.assignor == AssignmentStrategy::CooperativeSticky {
             let taken = self.state.when_taken();
@@ -65,7 +65,7 @@ impl Peer {
         Member { id: self.id.clone(), instance_id: None, subscription }
     }
 
-    /// What it may read now.
+    /// Returns the partitions that it may read.
     fn reads(&self) -> Vec<TopicPartition> {
         if self.state.has_lost() { Vec::new() } else { self.state.partitions.ids() }
     }
@@ -95,7 +95,7 @@ impl World {
         }
     }
 
-    /// A generation, from which some members do not hear what they are assigned.
+    /// Runs one generation. With `misses`, some members miss their assignment.
     fn generation(&mut self, rng: &mut Rng, misses: bool) {
         let members: Vec<Member> = self.peers.iter_mut().map(Peer::join).collect();
         self.check();
@@ -127,7 +127,7 @@ impl World {
         }
     }
 
-    /// Rebalances until nobody wants another one; how many it took.
+    /// Rebalances until stable and returns the number of rounds.
     fn rest(&mut self, rng: &mut Rng) -> usize {
         for generations in 0.. {
             for _ in 0..2 {
@@ -145,7 +145,7 @@ impl World {
 }
 
 #[test]
-fn no_partition_has_two_readers_and_in_the_end_each_has_one() {
+fn partitions_never_have_two_owners_and_eventually_have_one() {
     for seed in 0..400 {
         let mut rng = Rng::with_seed(seed);
         let mut world = World::new(rng.i32(1..20));
@@ -188,7 +188,7 @@ fn no_partition_has_two_readers_and_in_the_end_each_has_one() {
 }
 
 #[test]
-fn a_member_gives_up_only_what_another_gets() {
+fn revokes_only_partitions_that_move() {
     let mut rng = Rng::with_seed(1);
     let mut world = World::new(6);
     world.add(AssignmentStrategy::CooperativeSticky);
@@ -208,7 +208,7 @@ fn a_member_gives_up_only_what_another_gets() {
 }
 
 #[test]
-fn what_was_lost_is_not_claimed() {
+fn does_not_claim_lost_partitions() {
     let mut peer = Peer::new(1, AssignmentStrategy::CooperativeSticky);
     peer.state.set_assigned(ids(&[0, 1]), 5);
     let said = peer.join().subscription;
@@ -225,7 +225,7 @@ fn what_was_lost_is_not_claimed() {
 }
 
 #[test]
-fn topics_that_are_no_longer_wanted_are_given_up_before_joining() {
+fn revokes_unsubscribed_topics_before_joining() {
     let mut peer = Peer::new(1, AssignmentStrategy::CooperativeSticky);
     peer.state.subscription = vec!["t".into(), "other".into()];
     let other = TopicPartition::new("other", 0);

@@ -8,12 +8,13 @@ use super::{ConsumeError, Consumer, membership};
 use crate::StreamsMember;
 
 impl Consumer {
-    /// Joins the consumer's group as a streams group (KIP-1071), in place of [`Consumer::subscribe`]. The consumer is assigned the input
-    /// partitions of its active tasks, and a rebalance revokes only those that move.
+    /// Joins the consumer's group as a streams group (KIP-1071), in place of
+    /// [`Consumer::subscribe`]. The consumer is assigned the input partitions of its active tasks,
+    /// and a rebalance revokes only those that move.
     ///
-    /// `poll` fails with [`ConsumeError::Group`] if the coordinator refuses the member, or cannot run the topology on the topics that
-    /// exist. The code is `UNSUPPORTED_VERSION` where it serves no streams groups, and `GROUP_ID_NOT_FOUND` while the group has members of
-    /// another protocol.
+    /// `poll` fails with [`ConsumeError::Group`] if the coordinator rejects the member or cannot
+    /// run the topology on the existing topics. The code is `UNSUPPORTED_VERSION` if streams groups
+    /// are unsupported, and `GROUP_ID_NOT_FOUND` while the group has members of another protocol.
     pub fn join_streams_group(&self, who: StreamsMember) -> Result<(), ConsumeError> {
         let coordinator = self.shared.coordinator.as_ref().ok_or(ConsumeError::NoGroup)?;
         self.shared.state.lock().last_poll = Instant::now();
@@ -22,8 +23,8 @@ impl Consumer {
         Ok(())
     }
 
-    /// As [`Consumer::close`], but the member stays in its streams group until its session is over. A consumer that joins with its id before
-    /// that gets its tasks.
+    /// Like [`Consumer::close`], but stays in the streams group until the session expires. A
+    /// consumer that joins with the same id before then gets its tasks.
     pub async fn close_without_leaving(&self) {
         let member = self.shared.state.lock().member.clone();
         if let Some(member) = member {
@@ -32,7 +33,7 @@ impl Consumer {
         self.close().await;
     }
 
-    /// The standby tasks of a member of a streams group, each as the id of its subtopology and its partition. A
+    /// Returns the standby tasks as (subtopology id, partition). A
     /// [`crate::RebalanceEvent::Assigned`] follows every change.
     pub fn standby_tasks(&self) -> Vec<(Str, i32)> {
         let member = self.shared.state.lock().member.clone();

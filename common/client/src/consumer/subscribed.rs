@@ -1,7 +1,7 @@
-//! The topics that a consumer subscribes to, where its group's coordinator assigns their partitions.
+//! Tracks subscribed topics under server-side assignment.
 //!
-//! The coordinator makes no topics. So the consumer asks for their metadata, as Kafka's consumers do, which has the brokers make those that
-//! are missing. What is written to a topic that is younger than the subscription comes after the consumer's beginning.
+//! The coordinator does not create topics, so the consumer triggers auto-creation with metadata
+//! requests, as Kafka's does. All records of a topic created after subscribing count as new.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -14,14 +14,13 @@ use crate::cluster::TopicResults;
 
 #[derive(Debug, Default)]
 pub(super) struct SubscribedTopics {
-    /// The id that each topic had when it was subscribed to; zero: it did not exist. Those that were not looked up yet are missing.
+    /// Topic ids at subscription time. Zero if the topic did not exist, absent until looked up.
     ids: BTreeMap<Str, Uuid>,
-    /// When all of them were last found; `None`: they are to be looked up at the next opportunity.
+    /// Last time that all topics were found. `None` forces a lookup.
     found: Option<Instant>,
 }
 
 impl SubscribedTopics {
-    /// The consumer subscribes to these topics from now on.
     pub(super) fn set(&mut self, topics: &[Str]) {
         self.ids.retain(|topic, _| topics.contains(topic));
         self.found = None;
@@ -31,7 +30,7 @@ impl SubscribedTopics {
         self.found.is_none_or(|at| at.elapsed() > max_age)
     }
 
-    /// Takes an answer about the topics. Returns those that do not exist.
+    /// Applies a metadata response and returns the missing topics.
     fn take(&mut self, results: &TopicResults) -> Vec<Str> {
         let mut missing = Vec::new();
         for (topic, result) in results {
@@ -41,7 +40,7 @@ impl SubscribedTopics {
                     missing.push(topic.clone());
                     Uuid::ZERO
                 }
-                // There may be one: it has no leader now, or the consumer may not see it.
+                // The topic may exist but be leaderless or unauthorized.
                 Err(_) => continue,
             };
             self.ids.entry(topic.clone()).or_insert(id);
@@ -50,14 +49,14 @@ impl SubscribedTopics {
         missing
     }
 
-    /// Whether the topic with this id was made after the consumer had subscribed to its name.
+    /// Returns whether the topic with `id` was created after the subscription.
     pub(super) fn is_younger(&self, topic: &Str, id: Uuid) -> bool {
         !id.is_zero() && self.ids.get(topic).is_some_and(|first| *first != id)
     }
 }
 
 impl Shared {
-    /// Looks the subscribed topics up when that is due, and has the brokers make those that are missing, if they do so.
+    /// Looks up the subscribed topics when due and requests auto-creation of missing ones.
     pub(super) async fn look_up_subscribed(&self) {
         let topics = {
             let state = self.state.lock();
@@ -73,7 +72,7 @@ impl Shared {
     }
 
     async fn find_or_make(&self, topics: &[Str]) -> Result<(), ClientError> {
-        // Only a request that makes none tells which ones are missing.
+        // Only a request without auto-creation reveals the missing topics.
         let found = self.client.fetch_metadata(Some(topics), false).await?;
         let missing = {
             let mut state = self.state.lock();
@@ -109,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_is_compared_with_the_one_that_was_subscribed_to() {
+    fn compares_topic_id_with_id_at_subscription() {
         let missing = Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
         let (a, b) = (Str::from_static("a"), Str::from_static("b"));
         let mut topics = SubscribedTopics::default();

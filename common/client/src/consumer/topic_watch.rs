@@ -1,4 +1,4 @@
-//! What the group's leader looks after: topics that are made, deleted or grown need another assignment.
+//! The group leader triggers a rebalance when topics are created, deleted or expanded.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -11,15 +11,15 @@ use crate::{ClientError, GroupDescription, TopicPartition};
 /// Partitions of each subscribed topic; 0 for one that does not exist.
 pub(super) type Counts = BTreeMap<Str, i32>;
 
-/// What this member compares the topics with.
+/// Baseline for detecting topic changes.
 #[derive(Debug, Clone, Default)]
 pub(super) enum Watch {
-    /// It does not lead the group.
+    /// This member is not the leader.
     #[default]
     Nothing,
-    /// It leads the group again, and does not know what the assignment was made by: these topics are subscribed to.
+    /// The leader rejoined and knows the subscribed topics, but not the assigned partition counts.
     Returned(BTreeSet<Str>),
-    /// What the assignment was made by, and when the topics were last looked at.
+    /// Partition counts used for the assignment, and the time of the last check.
     Assigned { counts: Counts, looked: Instant },
 }
 
@@ -30,7 +30,7 @@ impl Watch {
 }
 
 impl Shared {
-    /// As the leader: looks whether topics have changed since the assignment, and starts a new generation if so.
+    /// Triggers a rebalance if this member leads and topics have changed since the assignment.
     pub(super) async fn watch_topics(&self) {
         let (watch, member) = {
             let state = self.state.lock();
@@ -74,7 +74,7 @@ impl Shared {
         }
     }
 
-    /// How many partitions of each topic the group's members have; `None` while the group is between two assignments.
+    /// Returns the assigned partition count per topic, or `None` during a rebalance.
     async fn assigned_counts(&self, topics: BTreeSet<Str>) -> Result<Option<Counts>, ClientError> {
         let Some(coordinator) = &self.coordinator else { return Ok(None) };
         let group = self.client.admin().describe_group(&coordinator.group).await?;

@@ -1,4 +1,4 @@
-//! What consumers tell each other through the coordinator: `ConsumerProtocol` of Kafka's Java client.
+//! Subscription and assignment encoding, compatible with the Java `ConsumerProtocol`.
 
 use bytes::Bytes;
 use protocol::messages::consumer_protocol_assignment::TopicPartition as AssignedTopic;
@@ -9,7 +9,7 @@ use protocol::{DecodeError, Decoder, EncodeError, Encoder, Message, Str};
 use crate::TopicPartition;
 use crate::types::by_topic;
 
-/// A version, then the message in that version.
+/// Encodes `message` with a version prefix.
 fn encode<M: Message>(message: &M) -> Result<Bytes, EncodeError> {
     let version = *M::VERSIONS.end();
     let mut e = Encoder::new();
@@ -18,20 +18,20 @@ fn encode<M: Message>(message: &M) -> Result<Bytes, EncodeError> {
     e.finish_bytes()
 }
 
-/// A version newer than ours begins with what ours has.
+/// Decodes a message. Newer versions only append fields.
 fn decode<M: Message>(bytes: &Bytes) -> Result<M, DecodeError> {
     let mut d = Decoder::new(bytes.clone());
     let version = d.i16()?;
     M::decode(&mut d, version.min(*M::VERSIONS.end()))
 }
 
-/// What a member says when it joins.
+/// A member's join metadata.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Subscription {
     pub(super) topics: Vec<Str>,
-    /// What it keeps unless it is assigned to another member.
+    /// Partitions that the member currently owns.
     pub(super) owned: Vec<TopicPartition>,
-    /// The generation in which it got them; -1 when there is none, or it does not say.
+    /// Generation in which they were assigned, or -1 if unknown.
     pub(super) generation: i32,
 }
 
@@ -41,17 +41,16 @@ impl Default for Subscription {
     }
 }
 
-/// Outside of a generation.
 pub(super) const NO_GENERATION: i32 = -1;
 
 impl Subscription {
-    /// For an assignor that looks at the topics only.
+    /// Encodes the subscription for an assignor that uses only the topics.
     pub(super) fn encode(&self) -> Result<Bytes, EncodeError> {
         self.encode_with(None)
     }
 
-    /// For the cooperative-sticky assignor. Before the protocol had a field for the generation, this assignor had one of its own, and
-    /// it still writes it.
+    /// Encodes the subscription for the cooperative-sticky assignor, which also stores the
+    /// generation in its legacy user data.
     pub(super) fn encode_sticky(&self) -> Result<Bytes, EncodeError> {
         self.encode_with(Some(Bytes::copy_from_slice(&self.generation.to_be_bytes())))
     }
@@ -121,9 +120,9 @@ mod tests {
     }
 
     #[test]
-    fn bytes_are_those_of_java() {
-        // ConsumerProtocol.serializeSubscription(new Subscription(List.of("t"))), version 3: topics, user data,
-        // owned partitions, generation, rack.
+    fn encoding_matches_java() {
+        // ConsumerProtocol.serializeSubscription(new Subscription(List.of("t"))), version 3:
+        // topics, user data, owned partitions, generation, rack.
         let bytes = subscription("t").encode().unwrap();
         let java = b"\x00\x03\x00\x00\x00\x01\x00\x01t\xff\xff\xff\xff\x00\x00\x00\x00\xff\xff\xff\xff\xff\xff";
         assert_eq!(&bytes[..], java);
@@ -137,8 +136,9 @@ mod tests {
     }
 
     #[test]
-    fn owned_partitions_are_told_as_java_does() {
-        // What a member of generation 5 with the CooperativeStickyAssignor sends: the generation is in its user data, too.
+    fn owned_partitions_encoding_matches_java() {
+        // What a member of generation 5 with the CooperativeStickyAssignor sends: the generation is
+        // in its user data, too.
         let owned = vec![TopicPartition::new("t", 1), TopicPartition::new("t", 0)];
         let said = Subscription { owned, generation: 5, ..subscription("t") };
         let bytes = said.encode_sticky().unwrap();
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn members_of_every_version_are_understood() {
+    fn decodes_every_subscription_version() {
         let all = ConsumerProtocolSubscription {
             topics: vec!["t".into()],
             user_data: Some(Bytes::from_static(b"\x00\x00\x00\x05")),
@@ -159,7 +159,7 @@ mod tests {
             generation_id: 6,
             rack_id: Some("r".into()),
         };
-        // The first one has no owned partitions, the second one no generation but that of the assignor.
+        // Version 0 has no owned partitions. Version 1 has the generation only in the user data.
         for (version, owned, generation) in [(0, 0, 5), (1, 1, 5), (2, 1, 6), (3, 1, 6)] {
             let mut e = Encoder::new();
             e.i16(version);

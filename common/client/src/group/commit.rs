@@ -1,8 +1,8 @@
-//! Commits offsets of a group, each for the topic that it belongs to.
+//! Offset commits by topic id.
 //!
-//! A topic that is deleted and created again is another topic: an offset in the old one says nothing about the new one.
-//! From version 10 on the request names topics by their ids, and the coordinator refuses an id that it does not know.
-//! Older coordinators know names only; for them the ids are compared with the cluster's metadata just before.
+//! Offsets of a deleted topic must not apply to a recreated one. From version 10, requests carry
+//! topic ids and the coordinator rejects unknown ones. For older coordinators, the ids are checked
+//! against fresh metadata first.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -21,24 +21,23 @@ use crate::{ApiError, Client, ClientError, TopicMetadata, TopicPartition};
 
 /// First version that names topics by their ids.
 const FIRST_VERSION_BY_ID: i16 = 10;
-/// A topic id counts as deleted when the coordinator has refused it so often: it may not know a new topic yet.
+/// Rejections after which a topic id counts as deleted. The coordinator may not know a new topic
+/// yet.
 const REFUSALS_OF_DELETED: u32 = 3;
 
 /// The offset of the next record that a group reads of a partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Position {
     pub(crate) partition: TopicPartition,
-    /// The topic that the offset belongs to; zero when that is not known: then the one that has the name now.
+    /// Topic id of the offset. Zero means the current topic of that name.
     pub(crate) topic_id: Uuid,
     pub(crate) offset: i64,
-    /// Of the record before it; -1 when that is not known. Who goes on there finds out by it whether the log is still the one that
-    /// was read (KIP-320).
+    /// Leader epoch of the preceding record, or -1. Used to detect truncation (KIP-320).
     pub(crate) leader_epoch: i32,
 }
 
-/// Commits offsets in the name of a member, or of nobody. Positions in topics that were deleted are left out: nothing
-/// can be read there any more. All or nothing is *not* promised by Kafka: the first refused partition is reported,
-/// others may be committed.
+/// Commits offsets, optionally as a member, and skips deleted topics. Commits are *not* atomic: the
+/// first error is returned, but other partitions may be committed.
 pub(crate) async fn commit(
     coordinator: &Coordinator,
     identity: &Identity,
@@ -117,7 +116,7 @@ fn topics(positions: &[Position]) -> Vec<OffsetCommitRequestTopic> {
     by_topic(named).into_iter().map(topic).collect()
 }
 
-/// The id that each topic name stands for now: zero when the broker does not say, `None` when there is no such topic.
+/// Current id of each topic. Zero if not reported, `None` if the topic does not exist.
 type CurrentTopics = HashMap<Str, Option<Uuid>>;
 
 async fn current_topics(
@@ -139,7 +138,7 @@ async fn current_topics(
     Ok(described.into_iter().map(|(name, result)| (name, id(result))).collect())
 }
 
-/// Whether the topic of a position is still there, as far as one can tell.
+/// Returns whether the position's topic still exists, as far as is known.
 fn is_current(position: &Position, current: &CurrentTopics) -> bool {
     match current.get(&position.partition.topic) {
         Some(Some(id)) => id.is_zero() || position.topic_id.is_zero() || *id == position.topic_id,
@@ -171,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_position_is_of_one_topic_and_not_of_every_topic_of_that_name() {
+    fn position_is_tied_to_topic_id() {
         let (old, new) = (Uuid([1; 16]), Uuid([2; 16]));
         let position = |topic_id| Position {
             partition: TopicPartition::new("t", 0),
@@ -184,7 +183,7 @@ mod tests {
             (old, Some(old), true),
             (old, Some(new), false),
             (old, None, false),
-            // The broker does not tell ids.
+            // The broker does not report ids.
             (old, Some(Uuid::ZERO), true),
             // The caller does not know the id.
             (Uuid::ZERO, Some(new), true),

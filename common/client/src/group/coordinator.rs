@@ -1,4 +1,4 @@
-//! The broker in charge of a group, or of a producer's transactions.
+//! Connection to a group or transaction coordinator.
 
 use std::time::{Duration, Instant};
 
@@ -8,7 +8,7 @@ use protocol::{ErrorCode, Request};
 use crate::cluster::{Coordinated, Lane};
 use crate::{Client, ClientError, Connection};
 
-/// Remembers a coordinator and speaks to it on connections of its own.
+/// A cached coordinator with dedicated connections.
 #[derive(Debug)]
 pub(crate) struct Coordinator {
     pub(crate) client: Client,
@@ -24,7 +24,7 @@ impl Coordinator {
         Self::of(client, Coordinated::Group, group)
     }
 
-    /// The coordinator of whatever has this id.
+    /// Creates a handle to the coordinator of `id`.
     pub(crate) fn of(client: &Client, kind: Coordinated, id: &str) -> Self {
         Self {
             client: client.clone(),
@@ -35,7 +35,7 @@ impl Coordinator {
         }
     }
 
-    /// A connection to it, after looking for it if need be.
+    /// Returns a connection, discovering the coordinator if necessary.
     pub(crate) async fn connection(&self) -> Result<Connection, ClientError> {
         let known = *self.node.lock();
         let node = match known {
@@ -54,7 +54,7 @@ impl Coordinator {
         connection
     }
 
-    /// As [`Coordinator::connection`], for as long as the caller has time.
+    /// Like [`Coordinator::connection`], with the caller's timeout.
     pub(crate) async fn connection_within(
         &self,
         timeout: Duration,
@@ -68,12 +68,12 @@ impl Coordinator {
         }
     }
 
-    /// One try of a request.
+    /// Sends a request without retrying.
     pub(crate) async fn call<R: Request>(&self, request: &R) -> Result<R::Response, ClientError> {
         self.call_within(request, self.client.config().request_timeout()).await
     }
 
-    /// One try of a request with a time limit of the caller's, which looking for the coordinator counts towards.
+    /// Sends a request once, with a timeout that includes coordinator discovery.
     pub(crate) async fn call_within<R: Request>(
         &self,
         request: &R,
@@ -82,7 +82,7 @@ impl Coordinator {
         self.call_up_to(request, i16::MAX, timeout).await
     }
 
-    /// As [`Coordinator::call_within`], in this version at most.
+    /// Like [`Coordinator::call_within`], with a maximum version.
     pub(crate) async fn call_up_to<R: Request>(
         &self,
         request: &R,
@@ -99,12 +99,12 @@ impl Coordinator {
         Ok(result?)
     }
 
-    /// Looks for the coordinator anew next time.
+    /// Invalidates the cached coordinator.
     pub(crate) fn forget(&self) {
         *self.node.lock() = None;
     }
 
-    /// Takes note of a code in an answer: the group may have moved.
+    /// Invalidates the cache if `code` indicates that the coordinator moved.
     pub(crate) fn note(&self, code: i16) {
         if matches!(
             ErrorCode(code),

@@ -1,7 +1,7 @@
-//! Reads committed offsets of topics that are known by their ids.
+//! Fetches committed offsets by topic id.
 //!
-//! A coordinator that has not heard yet that a topic was deleted and created again would answer a question about its name
-//! with the offsets of the old one. Asked for the id, it says that it does not know it.
+//! Queried by name, a coordinator with stale metadata would return a recreated topic's old offsets.
+//! Queried by id, it reports the topic as unknown.
 
 use std::collections::HashSet;
 
@@ -19,16 +19,16 @@ use crate::{ApiError, ClientError, TopicPartition};
 /// First version that names topics by their ids.
 const FIRST_VERSION_BY_ID: i16 = 10;
 
-/// What a group has committed.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Committed {
     pub(crate) offsets: Offsets,
-    /// The coordinator does not know these topic ids: the topics are deleted, or newer than its metadata.
+    /// The coordinator does not know these topic ids: the topics are deleted, or newer than its
+    /// metadata.
     pub(crate) unknown: HashSet<TopicPartition>,
 }
 
-/// Committed offsets of partitions, each with its topic's id. Where an id is not known (zero), or the coordinator knows
-/// names only, the topics are asked for by their names. Offsets that a transaction is about to commit are waited for.
+/// Fetches committed offsets by topic id, or by name if an id is zero or the coordinator lacks
+/// support. Waits for pending transactional commits.
 pub(crate) async fn fetch_by_id(
     coordinator: &Coordinator,
     partitions: &[(TopicPartition, Uuid)],
@@ -47,7 +47,7 @@ pub(crate) async fn fetch_by_id(
     Ok(Committed { offsets, unknown: HashSet::new() })
 }
 
-/// `None` when the question cannot be asked by ids.
+/// Makes one attempt. Returns `None` if topic ids cannot be used.
 async fn fetch_once(
     coordinator: &Coordinator,
     partitions: &[(TopicPartition, Uuid)],
@@ -77,7 +77,7 @@ async fn fetch_once(
     Ok(Some(read(&response, partitions)))
 }
 
-/// The first error that is about more than a topic that is not known; 0 when there is none.
+/// Returns the first error code other than an unknown topic, or 0.
 fn first_error(response: &OffsetFetchResponse) -> i16 {
     let partitions = |group: &OffsetFetchResponseGroup| {
         let codes = group.topics.iter().flat_map(|t| &t.partitions).map(|p| p.error_code);
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_that_the_coordinator_does_not_know_is_told_from_one_without_offsets() {
+    fn distinguishes_unknown_topic_from_missing_offsets() {
         let partition = |name: &'static str| TopicPartition::new(name, 0);
         let asked = [("read", 1), ("new", 2), ("deleted", 3)]
             .map(|(name, id)| (partition(name), Uuid([id; 16])));

@@ -12,7 +12,7 @@ use protocol::{ErrorCode, Str};
 use super::{Assigned, Identity, JoinedMember, Shared};
 use crate::{ApiError, ClientError};
 
-/// The coordinator answers a join this long after the rebalance timeout at the latest.
+/// Time allowed for a JoinGroup response beyond the rebalance timeout.
 const JOIN_GRACE: Duration = Duration::from_secs(5);
 
 impl Shared {
@@ -24,7 +24,7 @@ impl Shared {
         *self.identity.lock() = Identity { member_id, generation };
     }
 
-    /// One try. An error about the member's id has been taken note of, so that the next try can succeed.
+    /// Makes one attempt to join. Member id errors update the identity for the next attempt.
     pub(super) async fn join_once(&self) -> Result<Assigned, ClientError> {
         self.protocol.before_join().await;
         let joined = self.join_group().await?;
@@ -34,7 +34,7 @@ impl Shared {
         if leads && joined.skip_assignment {
             self.protocol.leads_again(&members(&joined));
         }
-        // The process may be stopped while it waits for the answer, for longer than its session.
+        // The process may be paused for longer than its session while awaiting the response.
         let sent = Instant::now();
         let data = self.sync_group(&joined, assignments).await?;
         self.heard_of_coordinator(sent);
@@ -51,7 +51,7 @@ impl Shared {
 
     async fn join_group(&self) -> Result<JoinGroupResponse, ClientError> {
         let millis = |ms: u32| i32::try_from(ms).unwrap_or(i32::MAX);
-        // Not inside the request: the lock must be free when the protocol is asked.
+        // Read separately, because the lock must not be held when calling the protocol.
         let member_id = self.identity.lock().member_id.clone();
         let request = JoinGroupRequest {
             group_id: Str::copy(&self.config.group_id),
@@ -82,9 +82,10 @@ impl Shared {
             _ => {}
         }
         ApiError::check(response.error_code)?;
-        // What is kept meanwhile is kept in the new generation: commits and heartbeats of an earlier one are refused from now on.
+        // Retained partitions move to the new generation. Commits and heartbeats of older ones are
+        // now rejected.
         let generation = self.kept_generation().map_or(-1, |_| response.generation_id);
-        // From here on the coordinator knows this id, whatever becomes of this round.
+        // The coordinator now knows this id, even if the round fails.
         self.set_identity(Str::copy(&response.member_id), generation);
         Ok(response)
     }

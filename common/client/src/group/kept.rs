@@ -1,4 +1,4 @@
-//! A member that keeps what it has while it joins the next generation (KIP-429).
+//! Cooperative members, which keep their assignment while rejoining (KIP-429).
 
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
@@ -11,31 +11,31 @@ use super::{LostReason, Shared};
 use crate::ClientError;
 
 impl Shared {
-    /// The generation of what the member keeps, if it keeps something.
+    /// Returns the generation of the retained assignment, if any.
     pub(super) fn kept_generation(&self) -> Option<i32> {
         let generation = self.identity.lock().generation;
         (generation >= 0 && self.protocol.keeps_while_joining()).then_some(generation)
     }
 
-    /// Where the member sends its joins. The coordinator reads nothing that comes behind one on the same connection before it has
-    /// answered it, and commits and heartbeats of a member that works on must not wait for that.
+    /// Returns the connection for joins. A pending join blocks its connection, which must not delay
+    /// a cooperative member's commits and heartbeats.
     pub(super) fn joins_at(&self) -> &Coordinator {
         if self.kept_generation().is_some() { &self.joins } else { &self.coordinator }
     }
 
-    /// Reports as lost what was kept, if the session has ended between two attempts to join: a coordinator may take the next one for
-    /// that of a new member, and answer without an error.
+    /// Reports the retained assignment as lost if the session expired between join attempts. The
+    /// coordinator may silently accept the next join as a new member.
     pub(super) fn lose_kept_if_expired(&self) {
         if self.kept_generation().is_some() && self.is_expired() {
             self.report_lost(LostReason::SessionTimeout);
         }
     }
 
-    /// Reports as lost what was kept, if the coordinator has answered a join with an error after which others may have it.
+    /// Reports the retained assignment as lost if a join error means that it may be reassigned.
     pub(super) fn lose_kept(&self, error: &ClientError) {
         let code = error.code().unwrap_or(ErrorCode::UNKNOWN_SERVER_ERROR);
         let is_out = match code {
-            // The generation has ended before the member knew what it was assigned: it still has what it had.
+            // The generation ended before the sync, so the member keeps its previous assignment.
             ErrorCode::REBALANCE_IN_PROGRESS | ErrorCode::MEMBER_ID_REQUIRED => false,
             ErrorCode::UNKNOWN_MEMBER_ID
             | ErrorCode::ILLEGAL_GENERATION
@@ -53,7 +53,7 @@ impl Shared {
     }
 }
 
-/// Heartbeats of a member that works on while it joins: whether it may is known only as long as the coordinator answers. Does not end.
+/// Sends heartbeats during a cooperative join, to keep confirming the assignment. Never returns.
 pub(super) async fn send_heartbeats(shared: &Shared) -> Infallible {
     if shared.kept_generation().is_none() {
         return std::future::pending().await;
@@ -70,7 +70,7 @@ pub(super) async fn send_heartbeats(shared: &Shared) -> Infallible {
             Ok(ErrorCode::NONE | ErrorCode::REBALANCE_IN_PROGRESS) => {
                 shared.heard_of_coordinator(sent);
             }
-            // The answer to the join says what this means.
+            // The join response determines how to handle this error.
             Ok(code) => coordinator.note(code.0),
             Err(error) => {
                 tracing::debug!(group = shared.config.group_id, %error, "no heartbeat");

@@ -1,7 +1,7 @@
-//! What a member does that is out of its group: it joins again, but not while another member has its place.
+//! Handling of lost membership. The member rejoins unless it has been fenced.
 //!
-//! That can only be a static member (KIP-345): another process that has joined with the same `group.instance.id`. To take
-//! the place back would only make the other one do the same.
+//! Only a static member (KIP-345) is fenced, by another process with the same `group.instance.id`.
+//! Rejoining would make the two fence each other repeatedly.
 
 use std::time::Duration;
 
@@ -40,10 +40,10 @@ pub(super) async fn lose(shared: &Shared, reason: LostReason) {
     }
 }
 
-/// Reports that another member has this one's place, and waits until somebody wants this one to join all the same.
+/// Reports that the member was fenced and waits for an explicit rejoin request.
 pub(super) async fn wait_as_replaced(shared: &Shared) {
     *shared.identity.lock() = Identity::NOBODY;
-    // A wish for another generation from before says nothing about this.
+    // Discard rejoin requests from before the fencing.
     let _ = shared.rejoin.notified().now_or_never();
     let instance_id = shared.config.group_instance_id.as_deref().unwrap_or_default();
     let message =
@@ -55,8 +55,8 @@ pub(super) async fn wait_as_replaced(shared: &Shared) {
     shared.rejoin.notified().await;
 }
 
-/// Asks the coordinator whether another member has the place that this static one had under its last identity. The
-/// coordinator would give it to whoever joins without a member id.
+/// Checks whether this static member's last identity was fenced. Joining without a member id would
+/// fence the new holder.
 async fn is_replaced(shared: &Shared, last: &Identity) -> bool {
     if shared.config.group_instance_id.is_none() || last.member_id.is_empty() {
         return false;
@@ -64,7 +64,7 @@ async fn is_replaced(shared: &Shared, last: &Identity) -> bool {
     let mut attempt = 0;
     loop {
         match heartbeat(shared, &shared.coordinator, last).await {
-            // A member is told of a rebalance, too.
+            // REBALANCE_IN_PROGRESS is also a conclusive response.
             Ok(code) if !code.is_retriable() || code == ErrorCode::REBALANCE_IN_PROGRESS => {
                 return code == ErrorCode::FENCED_INSTANCE_ID;
             }

@@ -13,18 +13,17 @@ use super::coordinator::Coordinator;
 use super::{Assigned, GroupError, Identity, LostReason, Shared, kept, lost};
 use crate::{ApiError, ClientError};
 
-/// Longest wait for the answer to LeaveGroup.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What ends a generation.
+/// Reason that a generation ended.
 enum End {
-    /// Somebody wants another generation.
+    /// A rebalance was requested.
     Rebalance,
     Lost(LostReason),
     Stopped,
 }
 
-/// Runs until the membership is given up.
+/// Runs the member until it leaves.
 pub(super) async fn run(shared: Arc<Shared>) {
     let stop = shared.stop.clone();
     let mut is_joining = false;
@@ -54,28 +53,28 @@ pub(super) async fn run(shared: Arc<Shared>) {
             End::Stopped => break,
             End::Lost(reason) => {
                 lost::lose(&shared, reason).await;
-                // Nothing must be sent any more that takes the place of whoever comes next.
+                // A join sent after the stop could fence this member's successor.
                 if stop.is_cancelled() {
                     break;
                 }
             }
         }
     }
-    // A join may wait for its answer on either connection, and nothing behind it is read.
+    // A pending join may block either existing connection.
     let unused = Coordinator::new(&shared.coordinator.client, &shared.config.group_id);
     leave(&shared, if is_joining { &unused } else { &shared.coordinator }).await;
     shared.ended.cancel();
 }
 
-/// Joins, trying again while that may help. `None` after a failure that was reported and a wish to try again.
+/// Joins with retries. Returns `None` after a reported failure and a rejoin request.
 async fn join(shared: &Shared) -> Option<Assigned> {
-    // If there is one, the member has had its place in the group under this id.
+    // A non-empty id means that the member was already in the group.
     let known_as = shared.identity.lock().member_id.clone();
     let mut attempt = 0;
     loop {
         let keeps = shared.kept_generation().is_some();
         if keeps {
-            // What this join says is the latest, and a wish for it from before is granted by it.
+            // This join carries the latest metadata and satisfies earlier rejoin requests.
             let _ = shared.rejoin.notified().now_or_never();
         }
         let error = match shared.join_once().await {
@@ -86,7 +85,7 @@ async fn join(shared: &Shared) -> Option<Assigned> {
             shared.lose_kept(&error);
         }
         match error.code() {
-            // The coordinator has returned the id to come with.
+            // The coordinator returned the member id to use.
             Some(ErrorCode::MEMBER_ID_REQUIRED) => continue,
             Some(
                 ErrorCode::UNKNOWN_MEMBER_ID
@@ -99,7 +98,8 @@ async fn join(shared: &Shared) -> Option<Assigned> {
                 lost::wait_as_replaced(shared).await;
                 return None;
             }
-            // The id is new: another new member has replaced it, or a coordinator that has taken the group over does not know it yet.
+            // The id is new: either another new member fenced it, or a new coordinator has not
+            // loaded it yet.
             Some(ErrorCode::FENCED_INSTANCE_ID) => *shared.identity.lock() = Identity::NOBODY,
             _ if error.is_retriable() => {}
             _ => {
@@ -138,7 +138,7 @@ impl<'a> Pulse<'a> {
         Self { shared, interval }
     }
 
-    /// Waits for the next beat; says what it found. `None`: all is well.
+    /// Waits for the next heartbeat. Returns `None` if the generation continues.
     async fn beat(&mut self) -> Option<End> {
         self.interval.tick().await;
         if !self.shared.protocol.is_alive() {
@@ -175,7 +175,7 @@ impl<'a> Pulse<'a> {
     }
 }
 
-/// One heartbeat of a member that is, or was, known as `identity`.
+/// Sends one heartbeat as `identity`.
 pub(super) async fn heartbeat(
     shared: &Shared,
     coordinator: &Coordinator,
@@ -197,7 +197,7 @@ pub(super) async fn heartbeat(
     Ok(code)
 }
 
-/// A generation, until something ends it.
+/// Sends heartbeats until the generation ends.
 async fn stable(shared: &Shared) -> End {
     let mut pulse = Pulse::new(shared);
     loop {
@@ -209,7 +209,7 @@ async fn stable(shared: &Shared) -> End {
     }
 }
 
-/// Lets the protocol give up what it has, while heartbeats go on.
+/// Runs the protocol's revocation while heartbeats continue.
 async fn give_up(shared: &Shared) -> End {
     let mut pulse = Pulse::new(shared);
     let mut revoked = shared.protocol.revoke();
@@ -225,8 +225,7 @@ async fn give_up(shared: &Shared) -> End {
     }
 }
 
-/// Sends LeaveGroup, once. A static member does not send it unless it
-/// leaves for good: it may come back.
+/// Sends LeaveGroup once. A static member does so only when leaving permanently.
 pub(super) async fn leave(shared: &Shared, coordinator: &Coordinator) {
     let identity = std::mem::replace(&mut *shared.identity.lock(), Identity::NOBODY);
     let instance_id = shared.config.group_instance_id.as_deref().map(Str::copy);
@@ -240,7 +239,7 @@ pub(super) async fn leave(shared: &Shared, coordinator: &Coordinator) {
             group_id: Str::copy(&shared.config.group_id),
             ..Default::default()
         };
-        // From version 3 on several members can leave at once.
+        // Version 3 introduced batched leaves.
         if connection.version(ApiKey::LeaveGroup).is_some_and(|v| v >= 3) {
             let member = MemberIdentity {
                 member_id: identity.member_id,

@@ -1,9 +1,8 @@
-//! Membership of a group: of a classic one, with a protocol of the caller's, or of one whose coordinator assigns (`heartbeats`).
+//! Group membership, either classic with a custom protocol or server-assigned (`heartbeats`).
 //!
-//! `member` is the task that joins, keeps the membership by heartbeats and joins again; `join` is one round of
-//! JoinGroup and SyncGroup; `kept` is about members that work on meanwhile; `lost` is what follows when the group goes on
-//! without the member; `coordinator` finds the broker in charge; `commit` writes the group's committed offsets, `offsets` and
-//! `fetch_by_id` read them.
+//! `member` is the task that joins and heartbeats, and `join` is one round of JoinGroup and
+//! SyncGroup. `kept` handles cooperative members and `lost` handles lost membership. `coordinator`
+//! finds the coordinator. `commit` writes offsets, and `offsets` and `fetch_by_id` read them.
 
 pub(crate) mod commit;
 pub(crate) mod coordinator;
@@ -34,9 +33,9 @@ use coordinator::Coordinator;
 pub struct GroupConfig {
     /// The group.
     pub group_id: String,
-    /// A name that survives restarts of the member (static membership, KIP-345).
+    /// Instance id for static membership (KIP-345).
     pub group_instance_id: Option<String>,
-    /// The coordinator drops a member that it has not heard of for this long. Default 45 000.
+    /// Time without heartbeats after which the coordinator removes the member. Default 45 000.
     pub session_timeout_ms: u32,
     /// The coordinator waits this long for members to join again. Default 300 000.
     pub rebalance_timeout_ms: u32,
@@ -45,7 +44,7 @@ pub struct GroupConfig {
 }
 
 impl GroupConfig {
-    /// Defaults for a group.
+    /// Creates a default config for `group_id`.
     pub fn new(group_id: impl Into<String>) -> Self {
         Self {
             group_id: group_id.into(),
@@ -60,132 +59,132 @@ impl GroupConfig {
 /// A member as the group's leader sees it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JoinedMember {
-    /// Given by the coordinator.
+    /// Member id assigned by the coordinator.
     pub member_id: Str,
-    /// The member's own lasting name, if it has one.
+    /// Instance id of a static member.
     pub instance_id: Option<Str>,
-    /// What the member said under the chosen protocol.
+    /// The member's metadata for the selected protocol.
     pub metadata: Bytes,
 }
 
-/// What a member got in a generation.
+/// A member's assignment in one generation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Assigned {
     /// This member.
     pub member_id: Str,
     /// The generation.
     pub generation: i32,
-    /// The member that assigned.
+    /// Member id of the group leader.
     pub leader_id: Str,
     /// The protocol that was chosen.
     pub protocol: Str,
-    /// What the leader assigned; empty when it assigned nothing to this member.
+    /// The encoded assignment. Empty if the leader assigned nothing to this member.
     pub data: Bytes,
 }
 
 impl Assigned {
-    /// Whether this member assigned.
+    /// Returns whether this member is the group leader.
     pub fn is_leader(&self) -> bool {
         self.member_id == self.leader_id
     }
 }
 
-/// Why an assignment ended without being given up in order: somebody else may have it already.
+/// Reason that an assignment was lost without revocation. It may already be reassigned.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LostReason {
-    /// The coordinator no longer knows this member or its generation, or knows another one by its instance id.
+    /// The coordinator rejected the member id or generation, or fenced the instance id.
     Expelled(ErrorCode),
     /// No heartbeat reached the coordinator for the session timeout.
     SessionTimeout,
-    /// [`GroupProtocol::is_alive`] said no; the member left the group.
+    /// [`GroupProtocol::is_alive`] returned `false`, so the member left the group.
     NotAlive,
 }
 
-/// Why a member cannot be in the group; it tries again only when told to.
+/// Error joining a group. The member retries only on request.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum GroupError {
-    /// The coordinator refuses the member.
+    /// The coordinator rejected the member.
     #[error("group {group}: {error}")]
     Refused {
         /// The group.
         group: String,
-        /// Why.
+        /// The coordinator's error.
         error: ApiError,
     },
-    /// The coordinator cannot be asked.
+    /// The request to the coordinator failed.
     #[error("group {group}: {error}")]
     Client {
         /// The group.
         group: String,
-        /// Why.
+        /// The underlying error.
         error: ClientError,
     },
 }
 
 impl GroupError {
-    /// Whether another member has joined with this one's `group_instance_id`, and has its place.
+    /// Returns whether another member with the same `group_instance_id` fenced this one.
     pub fn is_replaced(&self) -> bool {
         matches!(self, Self::Refused { error, .. } if error.code == ErrorCode::FENCED_INSTANCE_ID)
     }
 }
 
-/// What members of a group agree on. All methods are called from one task.
+/// The client-side protocol of a classic group. All methods are called from one task.
 pub trait GroupProtocol: Send + Sync + std::fmt::Debug + 'static {
-    /// The kind of group, such as `consumer` or `connect`.
+    /// Returns the protocol type, such as `consumer` or `connect`.
     fn protocol_type(&self) -> Str;
 
-    /// Comes before every JoinGroup, which waits for it.
+    /// Runs to completion before every JoinGroup.
     fn before_join(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {})
     }
 
-    /// Protocols that this member can follow, best first, each with what it has to say. Asked at every join.
+    /// Returns the supported protocols with their metadata, preferred first. Called on every join.
     fn protocols(&self) -> Vec<(Str, Bytes)>;
 
-    /// Assigns work to all members; asked of the leader. Members that are left out get empty bytes.
+    /// Computes the assignment on the leader. Omitted members receive empty bytes.
     fn assign<'a>(
         &'a self,
         protocol: &'a str,
         members: &'a [JoinedMember],
     ) -> BoxFuture<'a, Result<Vec<(Str, Bytes)>, ClientError>>;
 
-    /// This member has come back, soon enough to lead a generation that it assigned before (KIP-814): nothing is to be
-    /// assigned, but nobody else looks after what the assignment depends on.
+    /// Called when a returning leader skips assignment (KIP-814). It must still watch the metadata
+    /// on which the assignment depends.
     fn leads_again(&self, _members: &[JoinedMember]) {}
 
-    /// A new generation begins: give up what is assigned. Heartbeats go on until the future ends, and only then the
-    /// member joins again. Must end within the rebalance timeout, or the member is expelled.
+    /// Revokes the assignment before rejoining. Heartbeats continue meanwhile. Must finish within
+    /// the rebalance timeout, or the member is removed.
     fn revoke(&self) -> BoxFuture<'_, ()>;
 
-    /// Whether the member keeps what it has while it joins the next generation, and works on (KIP-429). Then `revoke` need not give up
-    /// everything, and [`GroupProtocol::protocols`] says what is kept. The leader must not assign that to others before they
-    /// have seen it go.
+    /// Returns whether the member rebalances cooperatively (KIP-429). If so, `revoke` may retain
+    /// work, which [`GroupProtocol::protocols`] reports. The leader must not reassign that work
+    /// until it is revoked.
     fn keeps_while_joining(&self) -> bool {
         false
     }
 
-    /// What was assigned is no longer this member's.
+    /// Called when the assignment is lost.
     fn lost(&self, reason: LostReason);
 
-    /// The coordinator has answered the SyncGroup that was sent at `sent`; [`GroupProtocol::assigned`] follows.
+    /// Called when the SyncGroup sent at `sent` succeeds, before [`GroupProtocol::assigned`].
     fn synced(&self, _sent: Instant) {}
 
-    /// The coordinator has accepted the heartbeat that was sent at `sent`, and says whether the group is rebalancing.
+    /// Called when the coordinator accepts the heartbeat sent at `sent`.
     fn heartbeat_accepted(&self, _sent: Instant, _is_rebalancing: bool) {}
 
-    /// A generation has begun.
+    /// Called with the assignment of a new generation.
     fn assigned(&self, assigned: Assigned);
 
-    /// The member cannot join; see [`GroupMember::rejoin`].
+    /// Called when the member cannot join. See [`GroupMember::rejoin`].
     fn failed(&self, error: GroupError);
 
-    /// Whether the member still does its work. If not, it leaves the group until it does.
+    /// Returns whether the member is making progress. While it is not, it stays out of the group.
     fn is_alive(&self) -> bool {
         true
     }
 }
 
-/// Who a member is now, for requests in its name.
+/// The member id and generation to send in requests.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Identity {
     pub(crate) member_id: Str,
@@ -193,12 +192,12 @@ pub(crate) struct Identity {
 }
 
 impl Identity {
-    /// Nobody in particular: how offsets are committed from outside the group.
+    /// Identity for committing offsets from outside the group.
     pub(crate) const NOBODY: Self = Self { member_id: Str::EMPTY, generation: -1 };
 }
 
-/// Membership of a group, kept by a task of its own. Clones are handles of one membership; it ends, with a word to
-/// the coordinator, when the last one is dropped.
+/// Group membership maintained by a background task. Clones share it. Dropping the last one leaves
+/// the group.
 #[derive(Debug, Clone)]
 pub struct GroupMember {
     shared: Arc<Shared>,
@@ -209,21 +208,20 @@ pub struct GroupMember {
 struct Shared {
     config: GroupConfig,
     coordinator: Arc<Coordinator>,
-    /// The same on a connection for the joins of a member that works on meanwhile, and for the farewell of one that does not.
+    /// Second connection, for a cooperative member's joins and an eager member's LeaveGroup.
     joins: Coordinator,
     protocol: Arc<dyn GroupProtocol>,
     identity: Mutex<Identity>,
-    /// When the last request was sent that the coordinator took from this member: its session lasts from then on.
+    /// Send time of the last accepted request, from which the session is measured.
     session_from: Mutex<Instant>,
-    /// How long its session lasts.
     session: Mutex<Duration>,
-    /// In a streams group: the id of each one's subtopology, and its partition.
+    /// Subtopology id and partition of each standby task in a streams group.
     standby_tasks: Mutex<Vec<(Str, i32)>>,
     rejoin: Notify,
     stop: CancellationToken,
-    /// A static member does not come back.
+    /// Whether a static member is leaving permanently.
     for_good: AtomicBool,
-    /// A member of a streams group comes back under its id, and does not leave.
+    /// Whether a streams member skips leaving because it will return with the same id.
     stays: AtomicBool,
     ended: CancellationToken,
 }
@@ -234,7 +232,6 @@ impl Shared {
         *from = sent.max(*from);
     }
 
-    /// Longest wait for the answer to a heartbeat.
     fn heartbeat_timeout(&self) -> Duration {
         let session = *self.session.lock();
         session.min(self.coordinator.client.config().request_timeout())
@@ -247,7 +244,7 @@ impl Shared {
 }
 
 impl GroupMember {
-    /// Starts to join.
+    /// Spawns the member task, which joins the group.
     pub fn start(client: &Client, config: GroupConfig, protocol: Arc<dyn GroupProtocol>) -> Self {
         let coordinator = Arc::new(Coordinator::new(client, &config.group_id));
         Self::start_at(coordinator, config, protocol)
@@ -263,7 +260,7 @@ impl GroupMember {
         member
     }
 
-    /// As [`GroupMember::start_at`], for a consumer. Under the classic protocol only where the coordinator does not assign itself.
+    /// Like [`GroupMember::start_at`], for a consumer. Prefers server-side assignment.
     pub(crate) fn start_consumer(
         coordinator: Arc<Coordinator>,
         config: GroupConfig,
@@ -312,29 +309,29 @@ impl GroupMember {
         (member, shared)
     }
 
-    /// Begins a new generation, for example because what this member has to say has changed. Also ends the pause
-    /// after [`GroupProtocol::failed`] and when [`GroupProtocol::is_alive`] is true again.
+    /// Requests a rebalance, for example after a metadata change. Also resumes the member after
+    /// [`GroupProtocol::failed`] or once [`GroupProtocol::is_alive`] is true again.
     pub fn rejoin(&self) {
         self.shared.rejoin.notify_one();
     }
 
-    /// The id that the coordinator gave; empty before the first join.
+    /// Returns the member id, which is empty before the first join.
     pub fn member_id(&self) -> Str {
         self.shared.identity.lock().member_id.clone()
     }
 
-    /// The generation; -1 while there is none.
+    /// Returns the current generation, or -1.
     pub fn generation(&self) -> i32 {
         self.shared.identity.lock().generation
     }
 
-    /// Whether the coordinator has answered this member within the session timeout. If not, it may have given what the
-    /// member had to others, and the member has not heard of it yet: after a long pause of the process, for example.
+    /// Returns whether the coordinator responded within the session timeout. If not, for example
+    /// after a long process pause, the assignment may have been lost unnoticed.
     pub fn is_current(&self) -> bool {
         self.generation() >= 0 && !self.shared.is_expired()
     }
 
-    /// Whether the coordinator has taken a request that the member sent after `time`.
+    /// Returns whether the coordinator accepted a request sent after `time`.
     pub(crate) fn is_confirmed_since(&self, time: Instant) -> bool {
         self.generation() >= 0 && *self.shared.session_from.lock() > time
     }
@@ -351,13 +348,13 @@ impl GroupMember {
         self.shared.identity.lock().clone()
     }
 
-    /// As [`GroupMember::leave`], also for a static member, which is expected back otherwise: its place is free at once.
+    /// Like [`GroupMember::leave`], but also removes a static member immediately.
     pub async fn leave_for_good(&self) {
         self.shared.for_good.store(true, Ordering::Relaxed);
         self.leave().await;
     }
 
-    /// Leaves the group and waits until the coordinator knows, or cannot be told.
+    /// Leaves the group and waits until the request completes or fails.
     pub async fn leave(&self) {
         self.shared.stop.cancel();
         self.shared.ended.cancelled().await;

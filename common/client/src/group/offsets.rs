@@ -15,17 +15,16 @@ use crate::{ApiError, ClientError, TopicPartition};
 
 /// The last version that names topics; later ones need ids.
 const LAST_VERSION_BY_NAME: i16 = 9;
-/// From this version on the coordinator can be told to refuse while a transaction is about to commit offsets.
+/// First version that supports `require_stable`.
 const FIRST_VERSION_WITH_TRANSACTIONS: i16 = 7;
-/// From this version on several groups can be asked for at once.
+/// First version that supports multiple groups per request.
 const FIRST_VERSION_BY_GROUP: i16 = 8;
 
-/// The offset of the next record that a group reads of each partition, and the leader epoch of the one before it (-1 when that is not
-/// known).
+/// Committed offset and leader epoch (-1 if unknown) of each partition.
 pub(crate) type Offsets = HashMap<TopicPartition, (i64, i32)>;
 
-/// Committed offsets: of the given partitions, or of all that have one. Partitions without one are left out. With `require_stable`
-/// offsets that a transaction is about to commit are waited for.
+/// Fetches the committed offsets of the given partitions, or of all. Omits partitions without one.
+/// With `require_stable`, waits for pending transactional commits.
 pub(crate) async fn fetch(
     coordinator: &Coordinator,
     partitions: Option<&[TopicPartition]>,

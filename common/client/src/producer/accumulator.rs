@@ -1,4 +1,4 @@
-//! All batches of a producer, and which of them may be sent now. No I/O, and time is a parameter.
+//! Holds a producer's batches and decides which are ready. No I/O, and time is a parameter.
 
 use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
@@ -15,9 +15,9 @@ use super::{ProduceError, ProducerConfig, ProducerRecord};
 use crate::TopicPartition;
 use crate::cluster::Snapshot;
 
-/// Bytes a request may take beside its batches.
+/// Bytes reserved in a request in addition to its batches.
 const REQUEST_OVERHEAD: usize = 512;
-/// The last version of Produce that does not add the partitions that it writes to to the transaction.
+/// Last Produce version that does not implicitly add partitions to the transaction.
 const LAST_VERSION_WITHOUT_ADDING: i16 = 11;
 
 #[derive(Debug)]
@@ -27,16 +27,17 @@ pub(super) struct Accumulator {
     /// Batches without an outcome.
     incomplete: HashMap<u64, BatchDone>,
     next_number: u64,
-    /// The identity of partitions that begin now.
+    /// Producer id and epoch for new partitions.
     identity: Option<Identity>,
-    /// Of a transactional producer: it takes and sends nothing outside of a transaction.
+    /// State of a transactional producer, which accepts and sends records only in a transaction.
     pub(super) transaction: Option<Transaction>,
-    /// Senders that wait for room.
+    /// Number of senders waiting for buffer space.
     short_of_room: usize,
     /// Where the last drain began, so that no partition is always last.
     turn: usize,
     idempotent: bool,
-    /// A partition has one batch in flight at most, also when its leader changes: nothing else keeps the order without idempotence.
+    /// Limits each partition to one in-flight batch, even across leader changes. Preserves order
+    /// without idempotence.
     one_at_a_time: bool,
     gaps: Gaps,
     compression: Compression,
@@ -46,14 +47,12 @@ pub(super) struct Accumulator {
     max_request: usize,
 }
 
-/// A record that was taken.
 pub(super) struct Appended {
     pub(super) place: Place,
-    /// Whether the sender has a reason to look.
+    /// Whether to wake the sender.
     pub(super) wake: bool,
 }
 
-/// What can be done now.
 #[derive(Default)]
 pub(super) struct Drained {
     /// Batches to be sent, by broker.
@@ -63,7 +62,7 @@ pub(super) struct Drained {
     /// Topics whose leaders are not known.
     pub(super) leaderless: HashSet<Str>,
     pub(super) needs_identity: bool,
-    /// When to look again, if nothing happens before.
+    /// Next wakeup time.
     pub(super) next: Option<Instant>,
 }
 
@@ -89,7 +88,7 @@ impl Accumulator {
         }
     }
 
-    /// While somebody waits for room nothing lingers.
+    /// Disables lingering while a sender waits for buffer space.
     pub(super) fn set_short_of_room(&mut self, short: bool) {
         if short {
             self.short_of_room += 1;
@@ -130,12 +129,12 @@ impl Accumulator {
         Ok(Appended { place, wake: began || full })
     }
 
-    /// What the records of a batch wait for, until it has an outcome.
+    /// Returns the completion future of an incomplete batch.
     pub(super) fn done(&self, batch: u64) -> Result<BatchDone, ProduceError> {
         self.incomplete.get(&batch).cloned().ok_or(ProduceError::Closed)
     }
 
-    /// The number of a partition's queue, which stays the same.
+    /// Returns the stable index of a partition's queue.
     pub(super) fn queue_of(&mut self, target: TopicPartition) -> usize {
         let gaps = self.gaps;
         *self.index.entry(target).or_insert_with_key(|target| {
@@ -144,7 +143,7 @@ impl Accumulator {
         })
     }
 
-    /// Lets nothing linger that is there now; gives what to wait for.
+    /// Makes all current batches ready and returns their completion futures.
     pub(super) fn start_flush(&mut self) -> Vec<BatchDone> {
         self.queues.iter_mut().for_each(PartitionQueue::close_open);
         self.incomplete.values().cloned().collect()
@@ -154,12 +153,12 @@ impl Accumulator {
         self.identity = Some(identity);
     }
 
-    /// Fails the records that wait for their first identity.
+    /// Fails the records that are waiting for the first producer id.
     pub(super) fn refuse_identity(&mut self, error: &crate::ApiError) -> Vec<Finished> {
         self.queues.iter_mut().flat_map(|queue| queue.refuse_without_identity(error)).collect()
     }
 
-    /// Takes everything that may be sent. `is_free`: whether a broker may be sent another request.
+    /// Takes all ready batches. `is_free` tells whether a broker can accept another request.
     pub(super) fn drain(
         &mut self,
         snapshot: &Snapshot,
@@ -230,7 +229,8 @@ impl Accumulator {
         drained
     }
 
-    /// The highest version of Produce that may be used: from version 12 on it adds partitions to transactions.
+    /// Returns the highest usable Produce version. From version 12, it adds partitions to
+    /// transactions.
     pub(super) fn max_version(&self) -> i16 {
         match self.transaction.as_ref().map(Transaction::protocol) {
             Some(Protocol::First) => LAST_VERSION_WITHOUT_ADDING,
@@ -244,7 +244,7 @@ impl Accumulator {
         Drained { finished, ..Drained::default() }
     }
 
-    /// Takes back a batch that was sent.
+    /// Handles the response to a sent batch.
     pub(super) fn take_answer(
         &mut self,
         partition: &TopicPartition,
@@ -255,7 +255,7 @@ impl Accumulator {
         self.queues[*self.index.get(partition)?].take_answer(batch, answer, retry_at)
     }
 
-    /// Every record of the batch with this number has an outcome.
+    /// Removes a batch once all its records are complete.
     pub(super) fn forget(&mut self, number: u64) {
         self.incomplete.remove(&number);
     }

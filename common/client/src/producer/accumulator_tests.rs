@@ -4,7 +4,7 @@ use crate::cluster::{PartitionMetadata, TopicMetadata};
 const OLD: Uuid = Uuid([1; 16]);
 const NEW: Uuid = Uuid([2; 16]);
 
-/// What a broker has said about the topic `t`.
+/// Returns metadata for the topic `t`.
 fn said(id: Uuid, partitions: i32, at: Instant) -> Snapshot {
     let partition = |id| PartitionMetadata {
         id,
@@ -18,7 +18,7 @@ fn said(id: Uuid, partitions: i32, at: Instant) -> Snapshot {
     Snapshot::of_topic(TopicMetadata { name: "t".into(), id, internal: false, partitions }, at)
 }
 
-/// With a record for partition 2 of the topic with this id, and the time.
+/// Returns an accumulator with a record for partition 2, and the current time.
 fn with_record(topic_id: Uuid) -> (Accumulator, Instant) {
     let config = ProducerConfig { idempotent: false, linger_ms: 0, ..ProducerConfig::default() };
     let mut accumulator = Accumulator::new(&config, Gaps::Allowed);
@@ -29,7 +29,7 @@ fn with_record(topic_id: Uuid) -> (Accumulator, Instant) {
 }
 
 #[test]
-fn a_broker_that_still_names_an_earlier_topic_fails_no_record() {
+fn briefly_stale_metadata_does_not_fail_records() {
     let (mut accumulator, now) = with_record(NEW);
     let drained = accumulator.drain(&said(OLD, 1, now), now, |_| true);
     assert!(drained.finished.is_empty());
@@ -39,7 +39,7 @@ fn a_broker_that_still_names_an_earlier_topic_fails_no_record() {
 }
 
 #[test]
-fn a_record_fails_when_brokers_go_on_naming_a_topic_without_its_partition() {
+fn record_fails_when_recreated_topic_lacks_its_partition() {
     let (mut accumulator, start) = with_record(OLD);
     let mut finished_at = |said_s, now_s| {
         let at = |seconds| start + Duration::from_secs(seconds);
@@ -53,7 +53,7 @@ fn a_record_fails_when_brokers_go_on_naming_a_topic_without_its_partition() {
 }
 
 #[test]
-fn with_one_request_in_flight_no_batch_overtakes_one_at_the_former_leader() {
+fn single_in_flight_preserves_order_across_leader_change() {
     let config = ProducerConfig {
         idempotent: false,
         max_in_flight: 1,

@@ -1,4 +1,4 @@
-//! One batch from its first record to its outcome.
+//! Lifecycle of a record batch.
 
 use std::time::Instant;
 
@@ -11,7 +11,7 @@ use super::identity::{Identity, sequence_after};
 use super::pieces::{Report, halves};
 use crate::types::now_ms;
 
-/// Where fields stand in a batch's header.
+/// Field offsets in the batch header.
 const CRC_AT: usize = 17;
 const PRODUCER_ID_AT: usize = 43;
 
@@ -24,9 +24,9 @@ enum Body {
 /// A batch of one partition.
 #[derive(Debug)]
 pub(super) struct Batch {
-    /// Order within the producer; also names it among the incomplete ones. Pieces of a batch have its number.
+    /// Unique, increasing id within the producer. Pieces of a split batch share it.
     pub(super) number: u64,
-    /// Index of its first record in the batch that it is a piece of.
+    /// Index of the first record within the original batch.
     first: i32,
     pub(super) created: Instant,
     /// Bytes of the producer's buffer that its records hold.
@@ -34,7 +34,7 @@ pub(super) struct Batch {
     pub(super) count: i32,
     /// Identity and first sequence number, once it has been sent.
     pub(super) stamp: Option<(Identity, i32)>,
-    /// It was sent, and no answer has ruled out that it was written.
+    /// Whether an earlier attempt may have been written.
     pub(super) maybe_written: bool,
     pub(super) attempts: u32,
     pub(super) last_error: Option<String>,
@@ -62,7 +62,7 @@ impl Batch {
         }
     }
 
-    /// Bytes so far, before compression; the batch's once it is built.
+    /// Returns the uncompressed size, or the encoded size once built.
     pub(super) fn len(&self) -> usize {
         match &self.body {
             Body::Open(builder) => builder.len(),
@@ -70,7 +70,7 @@ impl Batch {
         }
     }
 
-    /// Whether it is a part of a transaction. Only before it is built.
+    /// Marks the batch as transactional. Must be called before it is built.
     pub(super) fn set_transactional(&mut self, transactional: bool) {
         if let Body::Open(builder) = &mut self.body {
             builder.set_transactional(transactional);
@@ -91,7 +91,7 @@ impl Batch {
         Ok(Place { batch: self.number, index, timestamp_ms })
     }
 
-    /// The bytes to send, with the batch's stamp. Built once; a later stamp is written into the built bytes.
+    /// Returns the encoded batch. It is built once, and later stamps are patched in place.
     pub(super) fn bytes(&mut self) -> Result<Bytes, RecordsError> {
         if let Body::Open(builder) = &mut self.body {
             let builder = std::mem::replace(&mut **builder, BatchBuilder::new(Compression::None));
@@ -110,7 +110,7 @@ impl Batch {
         builder
     }
 
-    /// Gives the batch an identity and a first sequence number, another than before if it had one.
+    /// Sets or replaces the producer id, epoch and base sequence.
     pub(super) fn set_stamp(&mut self, identity: Identity, sequence: i32) {
         self.stamp = Some((identity, sequence));
         if let Body::Built(bytes) = &self.body {
@@ -118,15 +118,15 @@ impl Batch {
         }
     }
 
-    /// Its place in the order of batches and pieces.
+    /// Returns the sort key among batches and their pieces.
     pub(super) fn place(&self) -> (u64, i32) {
         (self.number, self.first)
     }
 
-    /// Two pieces, in order, with the batch's sequence numbers: those that came after it stay right.
+    /// Splits the batch in two, reusing its sequence numbers so that later batches stay valid.
     ///
     /// # Errors
-    /// Itself, when it cannot be read.
+    /// Returns the batch if it cannot be decoded.
     pub(super) fn split(mut self) -> Result<[Batch; 2], Box<Batch>> {
         let Ok([left, right]) = self.bytes().and_then(|bytes| halves(&bytes)) else {
             return Err(Box::new(self));
@@ -152,7 +152,7 @@ impl Batch {
         Ok([left, right])
     }
 
-    /// Tells every record's delivery. Whether all records of the batch, and not only of this piece, have an outcome.
+    /// Completes the deliveries. Returns whether the whole original batch is now complete.
     pub(super) fn finish(self, outcome: Outcome) -> bool {
         self.report.finish(self.first, self.count, outcome)
     }
@@ -176,7 +176,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_new_stamp_is_what_a_new_batch_would_have() {
+    fn restamped_batch_equals_newly_built_batch() {
         let now = Instant::now();
         let record = ProducerRecord { timestamp_ms: Some(5), ..ProducerRecord::new("t", "value") };
         let built = |stamps: &[(i64, i16, i32)]| {

@@ -5,7 +5,7 @@ use protocol::records::Compression;
 /// How many replicas must have a record before it counts as written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Acks {
-    /// The broker does not answer: a record can be lost without notice.
+    /// The broker sends no acknowledgement, so records can be lost silently.
     None,
     /// The leader.
     Leader,
@@ -28,25 +28,25 @@ impl Acks {
 pub struct ProducerConfig {
     /// Default [`Acks::All`].
     pub acks: Acks,
-    /// Longest time that a record waits for others to share its batch. Default 5.
+    /// Maximum time to wait for more records to fill a batch. Default 5.
     pub linger_ms: u32,
-    /// Size from which a batch is sent at once, in bytes before compression. Default 16 384.
+    /// Uncompressed size in bytes at which a batch is sent immediately. Default 16 384.
     pub batch_size_bytes: usize,
     /// Default none.
     pub compression: Compression,
-    /// Whether the broker keeps records from being written twice or out of order. Needs [`Acks::All`] and at most 5
+    /// Whether the broker prevents duplicates and reordering. Requires [`Acks::All`] and at most 5
     /// requests in flight. Default true.
     pub idempotent: bool,
-    /// Requests to one broker that may be unanswered. With 1, records keep their order also without idempotence. Default 5.
+    /// Maximum in-flight requests per broker. 1 preserves order without idempotence. Default 5.
     pub max_in_flight: usize,
-    /// Bytes of records that may wait to be written; `send` waits beyond. Default 32 MiB.
+    /// Buffer size in bytes. `send` waits while it is full. Default 32 MiB.
     pub buffer_bytes: usize,
-    /// Longest request, and so longest record, in bytes. Default 1 MiB.
+    /// Maximum request size, and therefore record size, in bytes. Default 1 MiB.
     pub max_request_bytes: usize,
-    /// Longest wait of `send` for room or metadata, and of a call of a transactional producer for its coordinator. Default
+    /// Maximum time to block on buffer space, metadata or the transaction coordinator. Default
     /// 60 000.
     pub max_block_ms: u32,
-    /// Longest time from `send` to the delivery's result, however often is tried again. Default 120 000.
+    /// Maximum time from `send` to the result, including retries. Default 120 000.
     pub delivery_timeout_ms: u32,
 }
 
@@ -67,11 +67,11 @@ impl Default for ProducerConfig {
     }
 }
 
-/// Batches of an idempotent producer that a broker remembers, and so the most that may be in flight.
+/// Brokers deduplicate only this many batches per producer, which limits those in flight.
 const MAX_IDEMPOTENT_IN_FLIGHT: usize = 5;
 
 impl ProducerConfig {
-    /// The same, with what cannot work together made to.
+    /// Adjusts conflicting settings to valid values.
     pub(super) fn in_bounds(mut self) -> Self {
         self.idempotent &= self.acks == Acks::All;
         self.max_in_flight = self.max_in_flight.max(1);

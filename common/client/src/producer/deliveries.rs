@@ -1,4 +1,4 @@
-//! What becomes of many records. It waits once for each batch, and not for each record.
+//! Delivery results of many records, awaited per batch rather than per record.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -8,31 +8,32 @@ use futures_util::FutureExt;
 use super::delivery::{BatchDone, Outcomes, Place};
 use super::{ProduceError, RecordMetadata};
 
-/// The records that [`super::Producer::send_all`] has taken, numbered from 0 in that order. Dropping it changes nothing about them.
+/// Records accepted by [`super::Producer::send_all`], indexed from 0. Dropping this does not cancel
+/// them.
 #[derive(Debug, Default)]
 pub struct Deliveries {
-    /// By their numbers.
+    /// Keyed by batch number.
     batches: BTreeMap<u64, BatchDone>,
     records: Vec<Place>,
 }
 
 impl Deliveries {
-    /// How many records were taken.
+    /// Returns the number of accepted records.
     pub fn len(&self) -> usize {
         self.records.len()
     }
 
-    /// Whether no record was taken.
+    /// Returns whether no record was accepted.
     pub fn is_empty(&self) -> bool {
         self.records.is_empty()
     }
 
-    /// Whether each record is written or has failed.
+    /// Returns whether every record is written or has failed.
     pub fn is_done(&self) -> bool {
         self.batches.values().all(|done| done.clone().now_or_never().is_some())
     }
 
-    /// Waits for all records, and returns those that have failed, by their numbers.
+    /// Waits for all records and returns the failures with their indexes.
     pub async fn failures(&self) -> Vec<(usize, ProduceError)> {
         let outcomes = self.outcomes().await;
         if outcomes.values().all(|batch| batch.clone().check().is_ok()) {
@@ -45,12 +46,12 @@ impl Deliveries {
     /// Waits for all records, and returns where each was written.
     ///
     /// # Errors
-    /// That of the first record that has failed.
+    /// Returns the error of the first failed record.
     pub async fn written(&self) -> Result<Vec<RecordMetadata>, ProduceError> {
         self.results_of(&self.outcomes().await).collect()
     }
 
-    /// Waits for all records, and returns what became of each.
+    /// Waits for all records and returns each result.
     pub async fn results(&self) -> Vec<Result<RecordMetadata, ProduceError>> {
         self.results_of(&self.outcomes().await).collect()
     }

@@ -1,4 +1,4 @@
-//! What becomes of a record.
+//! Delivery results of records.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -13,40 +13,40 @@ use tokio::sync::oneshot;
 use super::pieces::Piece;
 use crate::{ApiError, ClientError, TopicPartition};
 
-/// Where a record was written.
+/// Metadata of a written record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecordMetadata {
     /// The topic.
     pub topic: protocol::Str,
     /// The partition.
     pub partition: i32,
-    /// Its offset; -1 when the broker does not say (`acks=0`, or a repetition of a batch that it knew already).
+    /// The offset, or -1 if not reported (`acks=0` or a duplicate batch).
     pub offset: i64,
-    /// Its timestamp, milliseconds since 1970; the broker's if the topic is configured so.
+    /// Milliseconds since the Unix epoch. The log append time if the topic uses it.
     pub timestamp_ms: i64,
 }
 
-/// Why a record was not written.
+/// Error producing a record.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum ProduceError {
     /// The producer was closed, or its [`crate::Lease`] has ended.
     #[error("the producer is closed")]
     Closed,
-    /// The record is longer than a request or the buffer may be.
+    /// The record exceeds the request or buffer size limit.
     #[error("the record takes {bytes} bytes, more than the allowed {limit}")]
     RecordTooLarge {
-        /// Its size.
+        /// Record size in bytes.
         bytes: usize,
         /// The limit.
         limit: usize,
     },
-    /// `send` waited too long for room in the buffer or for the topic's metadata.
+    /// `send` timed out waiting for buffer space or topic metadata.
     #[error("timed out after {waited_ms} ms waiting for producer buffer space or metadata")]
     Blocked {
         /// How long it waited.
         waited_ms: u32,
     },
-    /// The topic's metadata cannot be had.
+    /// The topic's metadata is unavailable.
     #[error(transparent)]
     Metadata(ClientError),
     /// The topic has no such partition.
@@ -55,30 +55,30 @@ pub enum ProduceError {
     /// The record cannot be put into a batch.
     #[error(transparent)]
     Records(#[from] protocol::records::RecordsError),
-    /// The broker refused it for good. It was not written.
+    /// The broker rejected the record with a non-retriable error. It was not written.
     #[error("{partition}: {error}")]
     Refused {
-        /// Where it should have gone.
+        /// The target partition.
         partition: TopicPartition,
-        /// Why not.
+        /// The broker's error.
         error: ApiError,
     },
-    /// The time is up. When `maybe_written`, it cannot be told whether the record was written.
+    /// The delivery timed out. If `maybe_written` is set, the outcome is unknown.
     #[error("{partition}: not acknowledged within {timeout_ms} ms; last: {last}")]
     TimedOut {
-        /// Where it should have gone.
+        /// The target partition.
         partition: TopicPartition,
         /// The delivery timeout.
         timeout_ms: u32,
-        /// What went wrong last.
+        /// The last error.
         last: String,
-        /// Whether it may have been written all the same.
+        /// Whether the record may have been written.
         maybe_written: bool,
     },
-    /// An earlier record of the partition failed, and whether this one was written cannot be told.
+    /// An earlier record in the partition failed, and this record's outcome is unknown.
     #[error("{partition}: an earlier batch failed while this one was in flight ({earlier})")]
     Unknown {
-        /// Where it should have gone.
+        /// The target partition.
         partition: TopicPartition,
         /// The earlier failure.
         earlier: String,
@@ -86,8 +86,8 @@ pub enum ProduceError {
 }
 
 impl ProduceError {
-    /// Whether the record itself was refused, for its length, its timestamp or a missing key: it would be again, however well
-    /// the cluster is.
+    /// Returns whether the record itself is invalid (size, timestamp or missing key), so a retry
+    /// cannot succeed.
     pub fn is_about_record(&self) -> bool {
         match self {
             Self::RecordTooLarge { .. } | Self::Records(_) => true,
@@ -97,7 +97,7 @@ impl ProduceError {
     }
 }
 
-/// Errors that a record brings upon the others of its batch, or all of them together.
+/// Returns whether `code` rejects a batch for one of its records or their total size.
 pub(super) fn is_about_records(code: ErrorCode) -> bool {
     matches!(
         code,
@@ -108,7 +108,7 @@ pub(super) fn is_about_records(code: ErrorCode) -> bool {
     )
 }
 
-/// What a broker said about a batch.
+/// A broker's acknowledgement of a batch.
 #[derive(Debug, Clone)]
 pub(super) struct Written {
     pub(super) partition: TopicPartition,
@@ -119,7 +119,7 @@ pub(super) struct Written {
 
 pub(super) type Outcome = Result<Written, ProduceError>;
 
-/// What became of a batch's records.
+/// Results of a batch's records.
 #[derive(Debug, Clone)]
 pub(super) enum Outcomes {
     Same(Outcome),
@@ -128,7 +128,7 @@ pub(super) enum Outcomes {
 }
 
 impl Outcomes {
-    /// What became of one of the batch's records.
+    /// Returns the result of one record.
     pub(super) fn of(&self, place: Place) -> Result<RecordMetadata, ProduceError> {
         let (outcome, index) = match self {
             Self::Same(outcome) => (outcome, place.index),
@@ -151,7 +151,7 @@ impl Outcomes {
         })
     }
 
-    /// The first failure.
+    /// Returns the first failure, if any.
     pub(super) fn check(self) -> Result<(), ProduceError> {
         match self {
             Self::Same(outcome) => outcome.map(|_| ()),
@@ -162,10 +162,10 @@ impl Outcomes {
     }
 }
 
-/// Every record of a batch waits for the same.
+/// Completion future shared by all records of a batch.
 pub(super) type BatchDone = Shared<BatchReceiver>;
 
-/// What became of a batch; dropped without an answer means that the producer ended.
+/// Receives a batch's results. A dropped sender means that the producer closed.
 #[derive(Debug)]
 pub(super) struct BatchReceiver(oneshot::Receiver<Outcomes>);
 
@@ -187,7 +187,7 @@ pub(super) async fn outcomes(done: BatchDone) -> Outcomes {
     done.await
 }
 
-/// Where a record is among a producer's batches.
+/// Location of a record among a producer's batches.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Place {
     /// The batch's number.
@@ -196,7 +196,7 @@ pub(super) struct Place {
     pub(super) timestamp_ms: i64,
 }
 
-/// A future that returns what became of one record. Dropping it changes nothing about the record.
+/// A future that resolves to a record's result. Dropping it does not cancel the send.
 #[derive(Debug, Clone)]
 pub struct Delivery {
     pub(super) done: BatchDone,

@@ -1,4 +1,4 @@
-//! Who an idempotent producer is, and the numbers its batches carry.
+//! Producer id, epoch and sequence numbers of an idempotent producer.
 
 use protocol::messages::InitProducerIdRequest;
 
@@ -12,12 +12,12 @@ pub(super) struct Identity {
     pub(super) epoch: i16,
 }
 
-/// Sequence number after `count` records from `first` on; it wraps to 0, as in Kafka.
+/// Returns the sequence number `count` records after `first`. Wraps to 0, as in Kafka.
 pub(super) fn sequence_after(first: i32, count: i32) -> i32 {
     first.checked_add(count).unwrap_or_else(|| count - (i32::MAX - first) - 1)
 }
 
-/// Asks a broker for a new identity, once.
+/// Requests a new producer id, without retrying.
 pub(super) async fn obtain(client: &Client, lane: Lane) -> Result<Identity, ClientError> {
     let request = InitProducerIdRequest {
         // Kafka's default is the empty string, which is not a legal id.

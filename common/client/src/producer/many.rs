@@ -1,4 +1,4 @@
-//! Takes many records at a time: the locks, a topic's metadata and a partition's queue are looked up once for a run of them.
+//! Bulk sends, which amortize locking, metadata and queue lookups over a run of records.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use super::accumulator::Accumulator;
 use super::{Deliveries, Delivery, ProduceError, Producer, ProducerRecord, Shared};
 use crate::{TopicMetadata, TopicPartition};
 
-/// Records that are taken under one lock, for which the task that sends batches may be waiting.
+/// Maximum records appended per lock acquisition, to avoid stalling the sender task.
 const MAX_RUN: usize = 512;
 
 /// A topic that a run writes to.
@@ -17,11 +17,11 @@ struct Target {
 }
 
 impl Producer {
-    /// Takes records in order, as [`Producer::send`] for each would, at a fraction of its cost. It adds each one that it has taken to
-    /// `deliveries`, which must be used with this producer alone.
+    /// Enqueues records in order, more cheaply than calling [`Producer::send`] for each. Adds
+    /// accepted records to `deliveries`, which must be used only with this producer.
     ///
     /// # Errors
-    /// That of the first record that is not taken; nor are those behind it.
+    /// Returns the error of the first record not accepted. Later records are not enqueued.
     pub async fn send_all(
         &self,
         mut records: &[ProducerRecord],
@@ -41,7 +41,7 @@ impl Producer {
 }
 
 impl Shared {
-    /// Takes the first records, up to one that would have to wait: for room, for metadata or for the transaction's coordinator.
+    /// Enqueues records until one would block on buffer space, metadata or the coordinator.
     fn take_run(
         &self,
         records: &[ProducerRecord],
@@ -62,7 +62,7 @@ impl Shared {
             let Ok(partition) = partition else { break };
             let Some(queue) = target.queue(partition, &mut accumulator) else { break };
             let appended = accumulator.append(queue, target.topic.id, record, size)?;
-            // The batch owns the room until it is done.
+            // The batch holds the buffer space until it completes.
             room.forget();
             if appended.wake {
                 self.wake.notify_one();
@@ -72,7 +72,7 @@ impl Shared {
         Ok(())
     }
 
-    /// `None` while the record's topic is not known.
+    /// Returns `None` while the record's topic is unknown.
     fn target_of<'t>(
         &self,
         record: &ProducerRecord,
@@ -88,7 +88,7 @@ impl Shared {
 }
 
 impl Target {
-    /// `None` for a partition that has to be added to the transaction first.
+    /// Returns `None` if the partition must first be added to the transaction.
     fn queue(&mut self, partition: i32, accumulator: &mut Accumulator) -> Option<usize> {
         let queue = self.queues.get_mut(usize::try_from(partition).ok()?)?;
         if queue.is_none() {

@@ -1,8 +1,8 @@
 //! The producer: records are gathered into a batch per partition, batches are written by one task.
 //!
-//! `partitioner` chooses the partition; `accumulator` holds the batches and decides, without I/O, which may be sent
-//! and what an answer means for order and sequence numbers; `sender` is the task that sends them. `many` takes
-//! many records at a time.
+//! `partitioner` chooses the partition. `accumulator` holds the batches and manages order and
+//! sequence numbers, without I/O. `sender` is the task that sends them. `many` implements bulk
+//! sends.
 
 mod accumulator;
 mod batch;
@@ -46,7 +46,7 @@ pub use transaction::{
 pub struct ProducerRecord {
     /// The topic.
     pub topic: Str,
-    /// The partition; `None` lets the key decide, or chance when there is no key.
+    /// The partition. With `None` it is chosen by key, or randomly if there is no key.
     pub partition: Option<i32>,
     /// The key.
     pub key: Option<Bytes>,
@@ -54,23 +54,23 @@ pub struct ProducerRecord {
     pub value: Option<Bytes>,
     /// Headers, in order; names may repeat.
     pub headers: Vec<(Str, Option<Bytes>)>,
-    /// Milliseconds since 1970; `None` is now.
+    /// Milliseconds since the Unix epoch. `None` uses the current time.
     pub timestamp_ms: Option<i64>,
 }
 
 impl ProducerRecord {
-    /// A record without key, headers, partition and time.
+    /// Creates a record with only a topic and a value.
     pub fn new(topic: impl Into<Str>, value: impl Into<Bytes>) -> Self {
         Self { topic: topic.into(), value: Some(value.into()), ..Default::default() }
     }
 
-    /// The same with a key.
+    /// Sets the key.
     pub fn with_key(mut self, key: impl Into<Bytes>) -> Self {
         self.key = Some(key.into());
         self
     }
 
-    /// Bytes it is counted with against the producer's buffer; at least what it takes in a batch.
+    /// Returns the bytes charged to the buffer, an upper bound of the encoded size.
     fn size(&self) -> usize {
         protocol::records::BatchBuilder::record_bound(
             self.key.as_deref(),
@@ -80,7 +80,8 @@ impl ProducerRecord {
     }
 }
 
-/// Writes records. Clones share buffer and order; the task behind it ends when the last one is dropped or closed.
+/// A Kafka producer. Clones share its buffer and ordering. Its task ends when the last is dropped
+/// or closed.
 #[derive(Debug, Clone)]
 pub struct Producer {
     shared: Arc<Shared>,
@@ -95,56 +96,56 @@ struct Shared {
     partitioner: Mutex<Partitioner>,
     /// Free bytes of the buffer.
     room: Semaphore,
-    /// Something may be sent that could not be sent before.
+    /// Wakes the sender task.
     wake: Notify,
     closed: CancellationToken,
-    /// Without one it may always write.
+    /// Without a lease, writes are always allowed.
     lease: Option<Lease>,
-    /// Of a transactional producer.
+    /// Set for a transactional producer.
     transaction: Option<Arc<Context>>,
 }
 
 impl Shared {
-    /// The room that a record takes, unless it is too large.
+    /// Returns the buffer space that `record` needs, or an error if it is too large.
     fn size_of(&self, record: &ProducerRecord) -> Result<usize, ProduceError> {
         let bytes = record.size();
         let limit = self.config.max_request_bytes.min(self.config.buffer_bytes);
         if bytes > limit { Err(ProduceError::RecordTooLarge { bytes, limit }) } else { Ok(bytes) }
     }
 
-    /// What the lease allows now.
+    /// Returns the state of the lease.
     fn leave(&self) -> Leave {
         self.lease.as_ref().map_or(Leave::Granted, Lease::leave)
     }
 }
 
 impl Producer {
-    /// A producer. It connects when the first record is sent.
+    /// Creates a producer, which connects when the first record is sent.
     pub fn new(client: &Client, config: ProducerConfig) -> Self {
         Self::start(client, config, Gaps::Allowed, None, None)
     }
 
-    /// A producer for readers that take a gap for records they have seen. Once a record has failed, nothing more is written
-    /// to its partition: all that was or is taken for it fails, too. Only a record that is refused for what it is, such as its
-    /// length, is left out.
+    /// Creates a producer that leaves no gaps, for readers that would treat a gap as already seen.
+    /// After a record fails, all pending and later records for its partition fail. Only invalid
+    /// records, such as oversized ones, are skipped.
     pub fn without_gaps(client: &Client, config: ProducerConfig) -> Self {
         Self::start(client, config, Gaps::OfRefused, None, None)
     }
 
-    /// As [`Producer::without_gaps`], for what is made of a consumer's records. It sends nothing while other consumers may have
-    /// the partitions, and once they were lost it is closed: all that was not written fails. What is on its way to a broker at
-    /// that moment may still be written.
+    /// Like [`Producer::without_gaps`], tied to a consumer's assignment. It pauses while the lease
+    /// is uncertain and closes when it ends, failing unwritten records. In-flight requests may
+    /// still be written.
     pub fn leased(client: &Client, config: ProducerConfig, lease: Lease) -> Self {
         Self::start(client, config, Gaps::OfRefused, Some(lease), None)
     }
 
-    /// A producer for readers that take the last record for a sign that all before it are there. As
-    /// [`Producer::without_gaps`], but nothing is written behind a record that is refused for what it is either.
+    /// Like [`Producer::without_gaps`], but also stops at an invalid record. A written record thus
+    /// implies that all earlier ones were written.
     pub fn until_failure(client: &Client, config: ProducerConfig) -> Self {
         Self::start(client, config, Gaps::Forbidden, None, None)
     }
 
-    /// [`Producer::leased`] and [`Producer::until_failure`] in one.
+    /// Combines [`Producer::leased`] and [`Producer::until_failure`].
     pub fn leased_until_failure(client: &Client, config: ProducerConfig, lease: Lease) -> Self {
         Self::start(client, config, Gaps::Forbidden, Some(lease), None)
     }
@@ -176,11 +177,11 @@ impl Producer {
         Self { shared, _running: Arc::new(stop.drop_guard()) }
     }
 
-    /// Takes a record; waits only for room in the buffer and, once a topic, for its metadata. The record is written
-    /// when the returned [`Delivery`] says so.
+    /// Enqueues a record and returns a [`Delivery`] for its result. Waits only for buffer space
+    /// and, once per topic, for metadata.
     ///
-    /// Records of one partition are written in the order in which `send` took them: callers that need an order await
-    /// each `send` (not each delivery) before the next.
+    /// Records in a partition are written in enqueue order. To preserve order, await each `send`
+    /// (not each delivery) before the next.
     pub async fn send(&self, record: ProducerRecord) -> Result<Delivery, ProduceError> {
         self.send_one(&record).await
     }
@@ -236,7 +237,7 @@ impl Producer {
             let done = accumulator.done(appended.place.batch)?;
             (appended, done)
         };
-        // The batch owns the room until it is done.
+        // The batch holds the buffer space until it completes.
         room.forget();
         if appended.wake {
             shared.wake.notify_one();
@@ -244,10 +245,10 @@ impl Producer {
         Ok(Delivery { done, place: appended.place })
     }
 
-    /// Sends everything that was taken so far and waits until each record is written or has failed.
+    /// Sends all buffered records and waits until each is written or has failed.
     ///
     /// # Errors
-    /// The first failure among them; every [`Delivery`] tells its own.
+    /// Returns the first failure. Each [`Delivery`] has its record's result.
     pub async fn flush(&self) -> Result<(), ProduceError> {
         let waiting = self.shared.accumulator.lock().start_flush();
         self.shared.wake.notify_one();
@@ -261,7 +262,7 @@ impl Producer {
         first
     }
 
-    /// Takes no more records, and flushes.
+    /// Stops accepting records and flushes.
     ///
     /// # Errors
     /// As [`Producer::flush`].
@@ -273,7 +274,7 @@ impl Producer {
     }
 }
 
-/// While it lives, somebody waits for room, so nothing lingers.
+/// Guard that disables lingering while a sender waits for buffer space.
 struct ShortOfRoom<'a>(&'a Shared);
 
 impl<'a> ShortOfRoom<'a> {

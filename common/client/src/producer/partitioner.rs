@@ -1,4 +1,4 @@
-//! Which partition a record goes to, as Kafka's default partitioner decides.
+//! Partition selection, compatible with Kafka's default partitioner.
 
 use std::collections::HashMap;
 
@@ -7,8 +7,7 @@ use protocol::Str;
 use super::{ProduceError, ProducerConfig, ProducerRecord};
 use crate::{TopicMetadata, TopicPartition};
 
-/// For records without a key: the partition that a topic's records go to until a batch's worth has gone there
-/// (KIP-794), so that batches fill up.
+/// Sticky partitioner for keyless records (KIP-794). Switches partition after a full batch.
 #[derive(Debug, Default)]
 pub(super) struct Partitioner {
     sticky: HashMap<Str, Sticky>,
@@ -62,8 +61,8 @@ impl Partitioner {
     }
 }
 
-/// The partition of a key among `partitions` (at least 1): murmur2, as Kafka's Java clients do, so that all
-/// producers of a topic agree.
+/// Returns the partition of `key` among `partitions` (at least 1), using murmur2 like Kafka's Java
+/// clients.
 pub fn partition_for_key(key: &[u8], partitions: i32) -> i32 {
     (murmur2(key) & 0x7fff_ffff) as i32 % partitions.max(1)
 }
@@ -96,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hashes_are_those_of_kafka() {
+    fn hashes_match_kafka() {
         // org.apache.kafka.common.utils.UtilsTest.testMurmur2
         let cases: [(&[u8], i32); 7] = [
             (b"21", -973_932_308),

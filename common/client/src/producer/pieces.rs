@@ -1,5 +1,5 @@
-//! Batches in pieces. A topic refuses a whole batch for one record in it, or for the length of all together. It is sent
-//! again in halves, and these in halves, so that only those records fail that are refused by themselves.
+//! Batch splitting. A broker rejects a whole batch for one invalid record or its total size. The
+//! batch is halved recursively and resent, so that only the invalid records fail.
 
 use std::sync::Arc;
 
@@ -9,14 +9,14 @@ use tokio::sync::oneshot;
 
 use super::delivery::{Outcome, Outcomes};
 
-/// What became of a batch's records from one on.
+/// Outcome of a range of a batch's records.
 #[derive(Debug, Clone)]
 pub(super) struct Piece {
     pub(super) first: i32,
     pub(super) outcome: Outcome,
 }
 
-/// A batch that is sent in pieces. Its records' deliveries wait for all of them.
+/// A split batch. Its deliveries wait for all pieces.
 #[derive(Debug)]
 pub(super) struct Whole {
     sender: oneshot::Sender<Outcomes>,
@@ -25,17 +25,17 @@ pub(super) struct Whole {
     pieces: Vec<Piece>,
 }
 
-/// Who is told what became of a batch.
+/// Recipient of a batch's outcome.
 #[derive(Debug)]
 pub(super) enum Report {
     /// The deliveries of its records.
     Records(oneshot::Sender<Outcomes>),
-    /// The batch that it is a piece of, until that has all outcomes.
+    /// The original batch, until all its pieces are complete.
     Piece(Arc<Mutex<Option<Whole>>>),
 }
 
 impl Report {
-    /// The same for two pieces of a batch of `count` records.
+    /// Splits the recipient for two pieces of a batch of `count` records.
     pub(super) fn split(self, count: i32) -> [Report; 2] {
         let whole = match self {
             Self::Piece(whole) => whole,
@@ -47,7 +47,7 @@ impl Report {
         [Self::Piece(Arc::clone(&whole)), Self::Piece(whole)]
     }
 
-    /// Says what became of `count` records from `first` on. Whether all outcomes of the batch are known now.
+    /// Reports the outcome of `count` records from `first`. Returns whether the batch is complete.
     pub(super) fn finish(self, first: i32, count: i32, outcome: Outcome) -> bool {
         let (sender, outcomes) = match self {
             Self::Records(sender) => (sender, Outcomes::Same(outcome)),
@@ -64,13 +64,13 @@ impl Report {
                 (whole.sender, Outcomes::Pieces(whole.pieces.into()))
             }
         };
-        // Nobody need be waiting.
+        // The receiver may have been dropped.
         let _ = sender.send(outcomes);
         true
     }
 }
 
-/// The records of an encoded batch in two builders.
+/// Splits the records of an encoded batch into two builders.
 pub(super) fn halves(batch: &bytes::Bytes) -> Result<[BatchBuilder; 2], RecordsError> {
     let batch = Encoded::parse(batch)?;
     let codec = batch.header().compression()?;

@@ -1,18 +1,18 @@
-//! The batches of one partition: what may be sent, and what an answer means. No I/O, and time is a parameter.
+//! Send and retry logic for one partition's batches. No I/O, and time is a parameter.
 //!
-//! Order: as long as nothing goes wrong several batches are in flight, once the first one has been written (a broker
-//! that does not know a producer yet takes whatever number comes first, so nothing must overtake the first batch). After
-//! a failure, or an answer that overtook an older batch's, nothing more is sent until all that is in flight has been
-//! answered; then what failed goes out again, oldest first, one at a time until one is written.
+//! Ordering: batches are pipelined only after the first is written, because a broker accepts any
+//! sequence from an unknown producer. After a failure or an out-of-order response, sending pauses
+//! until all in-flight batches complete. Failed batches are then retried one at a time, oldest
+//! first, until one succeeds.
 //!
-//! Idempotence: a batch gets its sequence number when it is first sent and keeps it, so that the broker recognises a
-//! repetition. When a number will never be used (its batch failed for good) or the broker refuses a number, the queue
-//! takes a new identity and starts at 0. Batches that were surely not written are numbered anew; a batch that may have
-//! been written fails, since sending it under another identity could write it twice.
+//! Idempotence: a batch keeps the sequence number of its first attempt, so the broker can
+//! deduplicate retries. If a permanent failure leaves a gap or the broker rejects a sequence, the
+//! queue restarts at 0 with a new identity. Batches known to be unwritten are renumbered. The
+//! others fail, because resending could duplicate them.
 //!
-//! A batch that is refused for what is in it is sent again in pieces ([`super::pieces`]), unless it is a single record.
+//! A multi-record batch rejected for its contents is split and resent ([`super::pieces`]).
 //!
-//! A queue that allows no gaps ([`Gaps`]) gives everything up after a failure.
+//! A queue that allows no gaps ([`Gaps`]) fails all batches after a failure.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -24,40 +24,41 @@ use super::delivery::{Outcome, ProduceError, Written, is_about_records};
 use super::identity::{Identity, sequence_after};
 use crate::{ApiError, TopicPartition};
 
-/// A broker recognises only a producer's last five batches. They may be in flight to more than one: when the partition's
-/// leader changes, the last one may still owe its answers.
+/// Brokers deduplicate only the last five batches. The limit includes those still in flight to a
+/// former leader.
 const MAX_IN_FLIGHT: usize = 5;
 
-/// For how long a broker may still name an earlier topic of the same name, which may have fewer partitions.
+/// Time for which a broker may still report a recreated topic's predecessor, which may have fewer
+/// partitions.
 const BROKERS_LAG: Duration = Duration::from_secs(5);
 
-/// What became of a batch that was sent.
+/// Result of sending a batch.
 #[derive(Debug)]
 pub(super) enum Answer {
     Written {
         base_offset: i64,
         append_time_ms: Option<i64>,
     },
-    /// The broker refused it: it was not written.
+    /// The broker returned an error.
     Refused(ApiError),
-    /// No answer. With `maybe_written` it may have been written.
+    /// No response. With `maybe_written`, the outcome is unknown.
     Failed {
         error: String,
         maybe_written: bool,
     },
 }
 
-/// A batch with its outcome, for whoever waits.
+/// A completed batch and its outcome.
 pub(super) type Finished = (Batch, Outcome);
 
-/// Behind which failures a queue goes on writing.
+/// Failures after which a queue continues writing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Gaps {
-    /// Behind all.
+    /// Continue after any failure.
     Allowed,
-    /// Behind records that are refused for what they are: they would be refused again.
+    /// Continue only after invalid records, which a retry cannot fix.
     OfRefused,
-    /// Behind none.
+    /// Stop after any failure.
     Forbidden,
 }
 
@@ -74,25 +75,25 @@ impl Gaps {
 #[derive(Debug)]
 pub(super) struct PartitionQueue {
     pub(super) partition: TopicPartition,
-    /// The topic that the partition was chosen in; zero when the broker is too old to tell.
+    /// Topic id at partitioning time. Zero if the broker does not support ids.
     pub(super) topic_id: Uuid,
-    /// When a broker first named another topic that lacks the partition, if all have done so since.
+    /// Time since which metadata has consistently shown another topic without this partition.
     lacking_since: Option<Instant>,
-    /// Still taking records.
+    /// The batch still accepting records.
     open: Option<Batch>,
     /// Complete, oldest first.
     waiting: VecDeque<Batch>,
-    /// Places of the batches that are in flight.
+    /// Sort keys of the in-flight batches.
     in_flight: Vec<(u64, i32)>,
-    /// Something failed, or nothing has been written under this identity: one batch at a time; see above.
+    /// Whether to send one batch at a time, after a failure or before an identity's first write.
     recovering: bool,
     not_before: Option<Instant>,
     identity: Option<Identity>,
     next_sequence: i32,
-    /// Why the identity cannot be used any more.
+    /// Reason that the identity is no longer usable.
     spoiled: Option<String>,
     gaps: Gaps,
-    /// The failure behind which nothing is written.
+    /// The failure that stopped the queue.
     broken: Option<String>,
 }
 
@@ -136,7 +137,7 @@ impl PartitionQueue {
         !self.in_flight.is_empty()
     }
 
-    /// When the next batch may be sent: `None` when only an answer or a record can change anything.
+    /// Returns when the next batch is ready, or `None` if that needs a response or a new record.
     pub(super) fn ready_at(&self, linger: Duration, now: Instant) -> Option<Instant> {
         if !self.in_flight.is_empty() && (self.recovering || self.spoiled.is_some()) {
             return None;
@@ -149,12 +150,12 @@ impl PartitionQueue {
         Some(self.not_before.map_or(at, |not_before| at.max(not_before)))
     }
 
-    /// Whether it must be given an identity before it can send.
+    /// Returns whether the queue needs an identity before it can send.
     pub(super) fn needs_identity(&self) -> bool {
         self.identity.is_none() || self.spoiled.is_some()
     }
 
-    /// The identity that must not be used for new partitions either.
+    /// Returns the invalidated identity, which new partitions must not use either.
     pub(super) fn spoiled_identity(&self) -> Option<Identity> {
         self.spoiled.as_ref().and(self.identity)
     }
@@ -177,8 +178,8 @@ impl PartitionQueue {
         failed
     }
 
-    /// Follows a transactional producer's identity, which changes only while there are no batches. False when the partition does
-    /// not take the numbers of this one: then the transaction can only be aborted.
+    /// Adopts the transaction's identity, which changes only while the queue is empty. Returns
+    /// `false` if its sequences are rejected, so the transaction must abort.
     pub(super) fn follow_transaction(&mut self, identity: Option<Identity>) -> bool {
         if let Some(identity) = identity.filter(|_| identity != self.identity) {
             self.set_identity(identity);
@@ -186,7 +187,7 @@ impl PartitionQueue {
         self.identity.is_some() && self.spoiled.is_none()
     }
 
-    /// Everything that waits for numbers which the broker does not take.
+    /// Fails the batches waiting on an invalidated identity.
     pub(super) fn fail_spoiled(&mut self) -> Vec<Finished> {
         let earlier = self.spoiled.clone().unwrap_or_default();
         self.close_open();
@@ -194,12 +195,12 @@ impl PartitionQueue {
         waiting.into_iter().map(|batch| self.fail_behind(batch, earlier.clone())).collect()
     }
 
-    /// Everything that is not in flight, of a transaction that will be aborted.
+    /// Fails an aborting transaction's batches that are not in flight.
     pub(super) fn abandon(&mut self) -> Vec<Finished> {
         self.refuse_waiting(ApiError::new(ErrorCode::TRANSACTION_ABORTABLE))
     }
 
-    /// Everything, if nothing was sent yet for want of an identity, which the brokers refuse.
+    /// Fails all batches if the initial producer id request was rejected.
     pub(super) fn refuse_without_identity(&mut self, error: &ApiError) -> Vec<Finished> {
         if self.identity.is_none() { self.refuse_waiting(error.clone()) } else { Vec::new() }
     }
@@ -224,7 +225,7 @@ impl PartitionQueue {
         }
     }
 
-    /// Everything that would be written behind a failure, where that must not be.
+    /// Fails the batches that would follow a forbidden gap.
     pub(super) fn give_up(&mut self) -> Vec<Finished> {
         let Some(earlier) = self.broken.clone() else { return Vec::new() };
         self.close_open();
@@ -232,15 +233,15 @@ impl PartitionQueue {
         waiting.into_iter().map(|batch| self.fail_behind(batch, earlier.clone())).collect()
     }
 
-    /// Whether the topic was made anew without this partition. `lacking`: when the last broker that was asked named another
-    /// topic without it, if that is so.
+    /// Returns whether the topic was recreated without this partition. `lacking` is the time of the
+    /// latest metadata, if it shows that.
     pub(super) fn is_gone(&mut self, lacking: Option<Instant>) -> bool {
         self.lacking_since = lacking.map(|said| self.lacking_since.unwrap_or(said));
         let lasted = lacking.zip(self.lacking_since).map(|(said, since)| said - since);
         lasted.is_some_and(|lasted| lasted >= BROKERS_LAG)
     }
 
-    /// Nothing can be written to a partition that is gone.
+    /// Fails the batches of a partition that no longer exists.
     pub(super) fn fail_unknown(&mut self) -> Vec<Finished> {
         self.lacking_since = None;
         self.close_open();
@@ -249,19 +250,18 @@ impl PartitionQueue {
         waiting.into_iter().map(|batch| self.fail(batch, error.clone())).collect()
     }
 
-    /// Everything that is not in flight: nothing more will be sent.
+    /// Fails all batches that are not in flight.
     pub(super) fn close(&mut self) -> Vec<Finished> {
         self.close_open();
         let waiting = std::mem::take(&mut self.waiting);
         waiting.into_iter().map(|batch| (batch, Err(ProduceError::Closed))).collect()
     }
 
-    /// The length of the batch that [`PartitionQueue::take`] would give.
+    /// Returns the size of the batch that [`PartitionQueue::take`] would return.
     pub(super) fn next_len(&self) -> usize {
         self.waiting.front().or(self.open.as_ref()).map_or(0, Batch::len)
     }
 
-    /// The next batch, to be sent now.
     pub(super) fn take(&mut self) -> Option<Batch> {
         let mut batch = self.waiting.pop_front().or_else(|| self.open.take())?;
         if batch.stamp.is_none()
@@ -274,7 +274,7 @@ impl PartitionQueue {
         Some(batch)
     }
 
-    /// Takes a batch back with its answer. `retry_at`: when it may be tried again if it is.
+    /// Handles a batch's response. `retry_at` is the earliest time for a retry.
     pub(super) fn take_answer(
         &mut self,
         mut batch: Batch,
@@ -289,7 +289,7 @@ impl PartitionQueue {
                 let partition = self.partition.clone();
                 Some((batch, Ok(Written { partition, base_offset, append_time_ms })))
             }
-            // The broker has it from an earlier try, but has forgotten where.
+            // An earlier attempt was written, but its offset is no longer known.
             Answer::Refused(e) if e.code == ErrorCode::DUPLICATE_SEQUENCE_NUMBER => {
                 self.note_written(&batch);
                 let partition = self.partition.clone();
@@ -321,15 +321,15 @@ impl PartitionQueue {
         }
     }
 
-    /// Sends ahead again, unless the answer has overtaken an older batch's: that one's connection broke, and it is repeated,
-    /// or may have to be. A broker recognises only a producer's last five batches.
+    /// Resumes pipelining, unless an older batch is outstanding. That batch may need a retry, and
+    /// brokers deduplicate only the last five.
     fn note_written(&mut self, batch: &Batch) {
         let is_older = |place: (u64, i32)| place < batch.place();
         self.recovering = self.in_flight.iter().any(|place| is_older(*place))
             || self.waiting.front().is_some_and(|first| is_older(first.place()));
     }
 
-    /// A number that the broker did not expect. While older batches are unanswered that is their doing.
+    /// Handles an out-of-order sequence, which is expected while older batches are outstanding.
     fn refuse_sequence(&mut self, batch: &Batch, error: &ApiError) {
         let older = |place: (u64, i32)| place < batch.place();
         let explained = error.code == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER
@@ -353,7 +353,7 @@ impl PartitionQueue {
         self.waiting.insert(at, batch);
     }
 
-    /// Puts a batch back as two; one that cannot be split fails.
+    /// Requeues a batch as two halves, or fails it if it cannot be split.
     fn split(&mut self, batch: Batch, error: ApiError) -> Option<Finished> {
         match batch.split() {
             Ok(pieces) => {
@@ -373,7 +373,7 @@ impl PartitionQueue {
         if let Some((_, sequence)) = batch.stamp {
             let last = sequence_after(sequence, batch.count) == self.next_sequence;
             if last && !batch.maybe_written && self.spoiled.is_none() {
-                // Nothing was numbered after it: its numbers are free again.
+                // No later batch has a sequence yet, so these numbers can be reused.
                 self.next_sequence = sequence;
             } else {
                 self.spoiled.get_or_insert_with(|| error.to_string());
@@ -382,7 +382,7 @@ impl PartitionQueue {
         (batch, Err(error))
     }
 
-    /// Gives up what has waited too long.
+    /// Fails batches that exceeded the delivery timeout.
     pub(super) fn expire(&mut self, timeout: Duration, now: Instant) -> Vec<Finished> {
         let mut expired = Vec::new();
         let is_old = |b: &Batch| now.saturating_duration_since(b.created) >= timeout;
@@ -414,7 +414,7 @@ fn is_about_sequence(code: ErrorCode) -> bool {
     )
 }
 
-/// Errors after which the leader may hold the batch.
+/// Returns whether the leader may have written the batch despite `code`.
 fn leaves_doubt(code: ErrorCode) -> bool {
     matches!(
         code,

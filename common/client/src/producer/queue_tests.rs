@@ -83,7 +83,7 @@ fn sequence(batch: &Batch) -> i32 {
 }
 
 #[test]
-fn batches_are_numbered_in_order_and_sent_ahead() {
+fn batches_are_sequenced_and_pipelined() {
     let mut f = fixture(3);
     let sent: Vec<Batch> = (0..3).map(|_| f.take()).collect();
     assert_eq!(sent.iter().map(sequence).collect::<Vec<_>>(), [1, 2, 3]);
@@ -94,7 +94,7 @@ fn batches_are_numbered_in_order_and_sent_ahead() {
 }
 
 #[test]
-fn after_a_failure_everything_is_answered_first_and_order_is_kept() {
+fn failure_drains_in_flight_batches_and_preserves_order() {
     let mut f = fixture(4);
     let (a, b, c) = (f.take(), f.take(), f.take());
     assert!(f.take_answer(b, lost()).is_none());
@@ -109,9 +109,10 @@ fn after_a_failure_everything_is_answered_first_and_order_is_kept() {
     assert_eq!(rest, [(2, 2), (3, 3), (4, 4)]);
 }
 
-/// The first goes over a connection that breaks, the others over the next one. The broker recognises the last five only.
+/// The first batch's connection breaks while later ones succeed. Brokers deduplicate only the last
+/// five.
 #[test]
-fn an_unanswered_batch_is_not_left_behind() {
+fn outstanding_batch_stays_within_deduplication_window() {
     let mut f = fixture(8);
     let first = f.take();
     let second = f.take();
@@ -124,7 +125,7 @@ fn an_unanswered_batch_is_not_left_behind() {
 }
 
 #[test]
-fn an_unanswered_batch_is_repeated_alone_also_when_a_later_one_was_written() {
+fn outstanding_batch_is_retried_alone_after_later_success() {
     let mut f = fixture(8);
     let (first, second) = (f.take(), f.take());
     f.take_answer(first, lost());
@@ -137,7 +138,7 @@ fn an_unanswered_batch_is_repeated_alone_also_when_a_later_one_was_written() {
 }
 
 #[test]
-fn a_repetition_that_the_broker_knows_is_written() {
+fn duplicate_sequence_counts_as_written() {
     let mut f = fixture(1);
     let batch = f.take();
     f.take_answer(batch, lost());
@@ -147,7 +148,7 @@ fn a_repetition_that_the_broker_knows_is_written() {
 }
 
 #[test]
-fn a_refused_batch_that_was_last_frees_its_numbers() {
+fn rejected_last_batch_frees_its_sequences() {
     let mut f = fixture(2);
     let batch = f.take();
     let (_, outcome) = f.take_answer(batch, refused(ErrorCode::MESSAGE_TOO_LARGE)).unwrap();
@@ -157,7 +158,7 @@ fn a_refused_batch_that_was_last_frees_its_numbers() {
 }
 
 #[test]
-fn a_gap_in_the_numbers_leads_to_a_new_identity_and_doubt_is_reported() {
+fn sequence_gap_resets_identity_and_reports_unknown_outcomes() {
     let mut f = fixture(4);
     let (a, b, c) = (f.take(), f.take(), f.take());
     assert!(f.take_answer(a, refused(ErrorCode::MESSAGE_TOO_LARGE)).unwrap().1.is_err());
@@ -175,7 +176,7 @@ fn a_gap_in_the_numbers_leads_to_a_new_identity_and_doubt_is_reported() {
 }
 
 #[test]
-fn of_a_refused_batch_only_what_is_refused_by_itself_fails() {
+fn only_invalid_records_of_rejected_batch_fail() {
     let mut f = fixture(0);
     let mut batch = Batch::new(1, Compression::Lz4, f.now);
     let record = |i| ProducerRecord::new("t", format!("value {i}"));
@@ -211,7 +212,7 @@ fn of_a_refused_batch_only_what_is_refused_by_itself_fails() {
 }
 
 #[test]
-fn a_queue_without_gaps_writes_nothing_behind_a_failure() {
+fn queue_without_gaps_stops_after_failure() {
     let mut f = fixture(5);
     f.queue.gaps = Gaps::OfRefused;
     let (early, denied, behind) = (f.take(), f.take(), f.take());
@@ -231,7 +232,7 @@ fn a_queue_without_gaps_writes_nothing_behind_a_failure() {
 }
 
 #[test]
-fn a_queue_that_forbids_gaps_writes_nothing_behind_a_refused_record() {
+fn queue_that_forbids_gaps_stops_after_invalid_record() {
     let mut f = fixture(1);
     f.queue.gaps = Gaps::Forbidden;
     let mut batch = Batch::new(2, Compression::None, f.now);
@@ -240,7 +241,7 @@ fn a_queue_that_forbids_gaps_writes_nothing_behind_a_refused_record() {
     f.queue.set_open(batch);
     let (early, behind) = (f.take(), f.take());
     f.take_answer(early, written());
-    // The first two are written together, the third is refused.
+    // The first two are written together and the third is rejected.
     assert!(f.take_answer(behind, refused(ErrorCode::INVALID_TIMESTAMP)).is_none());
     for answer in [written(), refused(ErrorCode::INVALID_TIMESTAMP)] {
         let piece = f.take();
@@ -262,7 +263,7 @@ fn a_queue_that_forbids_gaps_writes_nothing_behind_a_refused_record() {
 }
 
 #[test]
-fn a_forgotten_producer_starts_again_without_loss() {
+fn recovers_from_unknown_producer_without_loss() {
     let mut f = fixture(1);
     let batch = f.take();
     assert!(f.take_answer(batch, refused(ErrorCode::UNKNOWN_PRODUCER_ID)).is_none());
@@ -271,7 +272,7 @@ fn a_forgotten_producer_starts_again_without_loss() {
 }
 
 #[test]
-fn what_waits_too_long_fails() {
+fn expires_batches_after_delivery_timeout() {
     let mut f = fixture(2);
     let batch = f.take();
     f.take_answer(batch, lost());
@@ -286,7 +287,7 @@ fn what_waits_too_long_fails() {
 }
 
 #[test]
-fn no_more_batches_are_in_flight_than_a_broker_recognises() {
+fn limits_in_flight_batches_to_deduplication_window() {
     let mut f = fixture(6);
     let mut sent: Vec<Batch> = (0..5).map(|_| f.take()).collect();
     assert!(!f.may_send());

@@ -16,16 +16,16 @@ use crate::{ApiError, ClientError, Connection, TopicPartition};
 
 /// The last version that names topics; later ones need ids.
 const LAST_VERSION_BY_NAME: i16 = 12;
-/// The broker gives up waiting for replicas this much earlier than we for the broker.
+/// Margin by which the broker's replication timeout precedes the client's request timeout.
 const ANSWER_GRACE: std::time::Duration = std::time::Duration::from_secs(1);
 
-/// Why batches are kept that were about to be sent.
+/// Reason for holding back batches while the lease is not valid.
 const NO_LEAVE: &str = "its input partitions may have been reassigned to other consumers";
 
-/// Batches that were sent, with what became of each.
+/// Sent batches and their results.
 pub(super) type Sent = Vec<(TopicPartition, Batch, Answer)>;
 
-/// Sends batches to their leader and waits for the answer.
+/// Sends batches to their leader and waits for the response.
 pub(super) async fn send(
     shared: &Shared,
     node: i32,
@@ -93,7 +93,7 @@ async fn exchange(
     request: &ProduceRequest,
     max_version: i16,
 ) -> Result<Option<ProduceResponse>, ClientError> {
-    // The connection is this producer's own, and may hold the request back for minutes.
+    // The connection is dedicated to this producer and may delay the request for minutes.
     if let Some(lease) = lease {
         connection.write_under(lease);
     }

@@ -1,4 +1,4 @@
-//! The task of a producer: sends what the accumulator gives, and takes the answers back to it.
+//! The producer's background task: sends ready batches and passes responses to the accumulator.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -28,9 +28,9 @@ struct Sender {
     shared: Arc<Shared>,
     lane: Lane,
     events: FuturesUnordered<BoxFuture<'static, Event>>,
-    /// Unanswered requests by broker.
+    /// In-flight requests by broker.
     in_flight: HashMap<i32, usize>,
-    /// Topics to be looked up anew.
+    /// Topics that need a metadata refresh.
     stale: HashSet<Str>,
     refreshing: bool,
     refreshes_in_vain: u32,
@@ -70,7 +70,7 @@ fn far_away() -> Instant {
 }
 
 impl Sender {
-    /// Starts every request that may be sent; gives the time to look again.
+    /// Sends all ready requests and returns the next wakeup time.
     fn send_ready(&mut self) -> Option<Instant> {
         let snapshot = self.shared.client.snapshot();
         let most = self.shared.config.max_in_flight;

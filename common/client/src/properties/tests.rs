@@ -9,7 +9,7 @@ fn pairs<const N: usize>(pairs: [(&str, &str); N]) -> Vec<(String, String)> {
 }
 
 #[test]
-fn reads_what_java_reads() {
+fn parsing_matches_java() {
     let text = "# comment\n! too\n\nnode.id=1\nlog.dirs : /a\\\n   ,/b\nname\\ x=y\ntab=a\\tb\nuni=\\u00e9\nempty\nurl=http://h:1/?a=b\n";
     let expected = pairs([
         ("empty", ""),
@@ -24,7 +24,7 @@ fn reads_what_java_reads() {
 }
 
 #[test]
-fn blanks_before_a_value_go_unless_they_are_escaped_and_those_after_it_stay() {
+fn trims_only_unescaped_leading_whitespace() {
     assert_eq!(parsed("a =  b  "), pairs([("a", "b  ")]));
     assert_eq!(parsed("a=\\  b"), pairs([("a", "  b")]));
     assert_eq!(parsed("a=\u{a0}b"), pairs([("a", "\u{a0}b")]), "for Java it is no blank");
@@ -41,7 +41,7 @@ fn every_kind_of_line_ending_ends_a_line() {
 }
 
 #[test]
-fn escapes_are_java_s() {
+fn escapes_match_java() {
     assert_eq!(parsed("a=\\ud83d\\ude00\\q\\\\u"), pairs([("a", "😀q\\u")]));
     let error = parse("a=1\ndir=C:\\users".into()).expect_err("Java rejects it").to_string();
     assert!(error.contains("line 2") && error.contains("four hexadecimal"), "{error}");
@@ -49,7 +49,7 @@ fn escapes_are_java_s() {
 }
 
 #[test]
-fn every_encoding_is_read_or_refused_by_its_name() {
+fn decodes_encoding_or_names_it_in_error() {
     assert_eq!(parsed("\u{feff}a=ů"), pairs([("a", "ů")]));
     assert_eq!(parse(b"a=f\xfcr".into()).unwrap()["a"], "für");
     assert!(parse(b"\xff\xfea\0".into()).unwrap_err().to_string().contains("UTF-16"));

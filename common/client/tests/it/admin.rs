@@ -56,7 +56,7 @@ async fn configs_are_set_and_reset() {
         ("cleanup.policy".to_owned(), ConfigOp::Set("compact".to_owned())),
     ];
     admin.alter_topic_configs(&name, changes).await.unwrap();
-    // Apache Kafka answers a little before the change is to be seen.
+    // Apache Kafka responds shortly before the change is visible.
     let changed = async {
         while values().await["retention.ms"].1 {
             tokio::time::sleep(Duration::from_millis(5)).await;
@@ -70,7 +70,7 @@ async fn configs_are_set_and_reset() {
 }
 
 #[tokio::test]
-async fn a_default_of_all_brokers_is_set_holds_for_topics_and_is_deleted() {
+async fn sets_applies_and_deletes_cluster_wide_default() {
     const KEY: &str = "log.cleaner.delete.retention.ms";
     let cluster = Cluster::start().await;
     let (admin, name) = (cluster.client().admin(), cluster.topic(1).await);
@@ -142,7 +142,7 @@ async fn the_cluster_is_described() {
 }
 
 #[tokio::test]
-async fn a_deletion_that_is_repeated_spares_a_new_topic_of_the_same_name() {
+async fn retried_deletion_spares_recreated_topic() {
     let cluster = Cluster::start().await;
     let topic = cluster.topic(1).await;
     let proxy = Proxy::start(&cluster.bootstrap);

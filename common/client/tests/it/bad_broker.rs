@@ -1,4 +1,4 @@
-//! Something that answers, but not as a broker should.
+//! Tests against a misbehaving broker.
 
 use std::time::Duration;
 
@@ -36,7 +36,7 @@ async fn broker(answer: impl Fn(i32) -> Vec<u8> + Send + 'static) -> String {
         socket.write_all(&versions(version, id, 0, &[(3, 0, 12), (18, 0, 4)])).await.unwrap();
         let (_, id) = request(&mut socket).await;
         socket.write_all(&answer(id)).await.unwrap();
-        // Until the client goes.
+        // Wait for the client to disconnect.
         let _ = socket.read(&mut [0]).await;
     });
     address
@@ -67,7 +67,7 @@ async fn ask(address: &str, config: ConnectionConfig) -> CallError {
 }
 
 #[tokio::test]
-async fn an_answer_longer_than_allowed_ends_the_connection() {
+async fn oversized_response_closes_connection() {
     let address = broker(|_| vec![0x7f, 0xff, 0xff, 0xff, 0, 0, 0, 0]).await;
     let error = ask(&address, config()).await;
     assert!(error.to_string().contains("more than the allowed 10000"), "{error}");
@@ -81,7 +81,7 @@ async fn a_negative_length_ends_the_connection() {
 }
 
 #[tokio::test]
-async fn an_answer_to_nothing_ends_the_connection() {
+async fn unexpected_response_closes_connection() {
     let address = broker(|id| {
         let mut bytes = 4_i32.to_be_bytes().to_vec();
         bytes.extend((id + 77).to_be_bytes());
@@ -93,7 +93,7 @@ async fn an_answer_to_nothing_ends_the_connection() {
 }
 
 #[tokio::test]
-async fn an_answer_that_cannot_be_read_is_an_error() {
+async fn malformed_response_is_an_error() {
     let address = broker(|id| {
         let mut bytes = 10_i32.to_be_bytes().to_vec();
         bytes.extend(id.to_be_bytes());
@@ -106,7 +106,7 @@ async fn an_answer_that_cannot_be_read_is_an_error() {
 }
 
 #[tokio::test]
-async fn no_answer_is_not_waited_for_for_ever() {
+async fn missing_response_times_out() {
     let address = broker(|_| Vec::new()).await;
     let patience = ConnectionConfig { request_timeout: Duration::from_millis(100), ..config() };
     let error = ask(&address, patience).await;
@@ -114,7 +114,7 @@ async fn no_answer_is_not_waited_for_for_ever() {
 }
 
 #[tokio::test]
-async fn nobody_listens() {
+async fn reports_unreachable_broker() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     drop(listener);
@@ -124,7 +124,7 @@ async fn nobody_listens() {
 }
 
 #[tokio::test]
-async fn a_broker_that_does_not_know_our_api_versions_is_asked_again_in_its_own() {
+async fn retries_api_versions_with_brokers_version() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let broker = tokio::spawn(async move {

@@ -10,10 +10,10 @@ use client::{
 use protocol::messages::UpdateFeaturesRequest;
 use protocol::messages::update_features_request::FeatureUpdateKey;
 
-/// Longest that a test waits for something that must happen.
+/// Timeout for expected events.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
-/// A broker of its own for each test.
+/// A dedicated broker for one test.
 pub(crate) struct Cluster {
     pub(crate) bootstrap: String,
     /// Holds the broker and its data. `None` when the tests run against another broker.
@@ -21,8 +21,8 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// A broker in this process; or, so that the tests themselves can be tested against Apache Kafka, the one that
-    /// the environment variable `KAFKA_BOOTSTRAP` names.
+    /// Starts an in-process broker, or uses `KAFKA_BOOTSTRAP` to validate the tests against Apache
+    /// Kafka.
     pub(crate) async fn start() -> Self {
         Self::with(&[]).await
     }
@@ -36,17 +36,17 @@ impl Cluster {
         Self { bootstrap: broker.bootstrap(), _broker: Some(broker) }
     }
 
-    /// As [`Cluster::start`], but transactions follow the protocol of before KIP-890.
+    /// Like [`Cluster::start`], with the pre-KIP-890 transaction protocol.
     pub(crate) async fn of_first_protocol() -> Self {
         let cluster = Self::start().await;
-        // Another broker keeps the features that it has.
+        // Do not change the features of an external broker.
         if cluster._broker.is_some() {
             cluster.lower_feature("transaction.version", 1).await;
         }
         cluster
     }
 
-    /// Returns when the broker goes by it.
+    /// Lowers a feature level and waits for the broker to apply it.
     pub(crate) async fn lower_feature(&self, name: &'static str, level: i16) {
         let update = FeatureUpdateKey {
             feature: name.into(),
@@ -60,7 +60,6 @@ impl Cluster {
         while self.connection().await.feature_level(name) != level {}
     }
 
-    /// A connection for requests that the client has no method for.
     pub(crate) async fn connection(&self) -> Connection {
         let config = ConnectionConfig {
             client_id: "test".to_owned(),
@@ -75,14 +74,14 @@ impl Cluster {
         Client::new(ClientConfig::new(&self.bootstrap))
     }
 
-    /// Creates a topic under a name of its own.
+    /// Creates a uniquely named topic.
     pub(crate) async fn topic(&self, partitions: i32) -> String {
         let name = format!("topic-{:016x}", fastrand::u64(..));
         self.create(NewTopic::new(&name).with_partitions(partitions)).await;
         name
     }
 
-    /// Creates a topic, and waits until the broker says that it is there: Apache Kafka answers a little earlier.
+    /// Creates a topic and waits until it is visible, since Apache Kafka responds earlier.
     pub(crate) async fn create(&self, topic: NewTopic) {
         let (admin, name) = (self.client().admin(), topic.name.clone());
         let created = admin.create_topics(vec![topic]).await.unwrap();
@@ -120,7 +119,7 @@ pub(crate) fn from_start() -> ConsumerConfig {
     ConsumerConfig { auto_offset_reset: AutoOffsetReset::Earliest, ..Default::default() }
 }
 
-/// Reads a whole topic, outside any group, until there are so many records.
+/// Reads `count` records from a topic without a group.
 pub(crate) async fn read(client: &Client, topic: &str, count: usize) -> Vec<ConsumerRecord> {
     let consumer = Consumer::new(client, from_start());
     let described = client.admin().describe_topics(&[topic.to_owned()]).await.unwrap();
@@ -129,7 +128,7 @@ pub(crate) async fn read(client: &Client, topic: &str, count: usize) -> Vec<Cons
     poll_until(&consumer, count).await
 }
 
-/// Polls until there are at least so many records.
+/// Polls until at least `count` records have arrived.
 pub(crate) async fn poll_until(consumer: &Consumer, count: usize) -> Vec<ConsumerRecord> {
     let mut records = Vec::new();
     let all = async {

@@ -47,7 +47,7 @@ async fn seeks_and_pauses() {
 }
 
 #[tokio::test]
-async fn a_poll_gives_no_more_than_asked_and_misses_nothing() {
+async fn poll_respects_max_records_without_skipping() {
     let cluster = Cluster::start().await;
     let (client, topic) = (cluster.client(), cluster.topic(1).await);
     write(&client, &topic, 0, &numbered(2000)).await;
@@ -65,7 +65,7 @@ async fn a_poll_gives_no_more_than_asked_and_misses_nothing() {
 }
 
 #[tokio::test]
-async fn committed_offsets_are_where_the_next_consumer_begins() {
+async fn next_consumer_resumes_from_committed_offsets() {
     let cluster = Cluster::start().await;
     let (client, topic) = (cluster.client(), cluster.topic(1).await);
     write(&client, &topic, 0, &numbered(10)).await;
@@ -84,7 +84,7 @@ async fn committed_offsets_are_where_the_next_consumer_begins() {
 }
 
 #[tokio::test]
-async fn an_offset_that_does_not_exist() {
+async fn handles_offset_out_of_range() {
     let cluster = Cluster::start().await;
     let (client, topic) = (cluster.client(), cluster.topic(1).await);
     write(&client, &topic, 0, &numbered(10)).await;

@@ -53,8 +53,8 @@ async fn until_state(client: &Client, group: &str, wanted: &str) {
     assert!(tokio::time::timeout(PATIENCE, there).await.is_ok());
 }
 
-/// Three members of one group. The first one keeps its two partitions. The second one gives everything up before it joins again, but
-/// only when it polls: until then the rebalance lasts that the third one has started.
+/// Returns three members in a rebalance started by the third. The first keeps its two partitions.
+/// The second is eager and blocks the rebalance until it polls.
 async fn in_a_rebalance(client: &Client, config: &ConsumerConfig, topic: &str) -> [Consumer; 3] {
     let group = config.group_id.clone().unwrap();
     let first = member(client, config.clone(), topic);
@@ -69,12 +69,12 @@ async fn in_a_rebalance(client: &Client, config: &ConsumerConfig, topic: &str) -
 }
 
 #[tokio::test]
-async fn who_keeps_partitions_reads_and_commits_while_others_join() {
+async fn cooperative_member_consumes_and_commits_during_rebalance() {
     let cluster = Cluster::with(&[("group.min.session.timeout.ms", "500")]).await;
     let (client, topic, group) = (cluster.client(), cluster.topic(4).await, group_name());
     let config = ConsumerConfig { session_timeout_ms: 1_000, ..config(&group) };
     let [first, slow, third] = in_a_rebalance(&client, &config, &topic).await;
-    // It takes longer than a session, in which the member must hear of the coordinator.
+    // The rebalance outlasts the session, so heartbeats must continue.
     tokio::time::sleep(Duration::from_millis(2_000)).await;
     assert!(first.is_member());
     let kept = first.assignment();
@@ -93,7 +93,7 @@ async fn who_keeps_partitions_reads_and_commits_while_others_join() {
 }
 
 #[tokio::test]
-async fn who_closes_while_it_joins_leaves_the_group_at_once() {
+async fn close_during_join_leaves_group_immediately() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(4).await, group_name());
     let [_first, _slow, third] = in_a_rebalance(&client, &config(&group), &topic).await;
@@ -103,7 +103,7 @@ async fn who_closes_while_it_joins_leaves_the_group_at_once() {
 }
 
 #[tokio::test]
-async fn who_is_dropped_while_it_keeps_partitions_leaves_the_group() {
+async fn dropped_cooperative_member_leaves_group() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(4).await, group_name());
     let [first, _slow, _third] = in_a_rebalance(&client, &config(&group), &topic).await;
@@ -119,7 +119,7 @@ async fn who_is_dropped_while_it_keeps_partitions_leaves_the_group() {
 }
 
 #[tokio::test]
-async fn what_it_keeps_while_it_joins_can_be_lost() {
+async fn retained_partitions_can_be_lost_during_join() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(4).await, group_name());
     let [first, slow, third] = in_a_rebalance(&client, &config(&group), &topic).await;
@@ -135,7 +135,7 @@ async fn what_it_keeps_while_it_joins_can_be_lost() {
     assert_eq!(first.take_rebalance_events(), [RebalanceEvent::Lost(kept.clone())]);
     let late = first.commit(&[(kept[0].clone(), 1)]).await;
     assert!(matches!(late, Err(CommitError::Rebalanced(_))), "{late:?}");
-    // Nobody has kept anything: any of them may get two.
+    // No member retained partitions, so any of them may get two.
     let shared = async {
         loop {
             let mut loads = [&first, &slow, &third].map(|member| member.assignment().len());
@@ -152,7 +152,7 @@ async fn what_it_keeps_while_it_joins_can_be_lost() {
 }
 
 #[tokio::test]
-async fn only_what_moves_is_given_up() {
+async fn revokes_only_moving_partitions() {
     let cluster = Cluster::start().await;
     let client = cluster.client();
     let by_members: fn(&Client, ConsumerConfig) -> Consumer = Consumer::classic;
@@ -170,7 +170,7 @@ async fn only_what_moves_is_given_up() {
             consumer
         };
         let first = member();
-        // Nothing is committed: whatever is read again was not kept.
+        // Nothing is committed, so a duplicate would reveal a revoked partition.
         assert_eq!(poll_until(&first, 40).await.len(), 40);
         first.take_rebalance_events();
         let second = member();
@@ -187,7 +187,7 @@ async fn only_what_moves_is_given_up() {
     }
 }
 
-/// Is told of partitions that go and come.
+/// A listener that records incremental changes.
 #[derive(Debug, Default)]
 pub(crate) struct Keeper(pub(crate) Mutex<Vec<(&'static str, usize)>>);
 
@@ -213,7 +213,7 @@ impl RebalanceListener for Keeper {
 }
 
 #[tokio::test]
-async fn listeners_are_told_of_what_moves_and_of_what_is_lost() {
+async fn notifies_listener_of_moved_and_lost_partitions() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(4).await, group_name());
     let (first, keeper) = (Consumer::classic(&client, config(&group)), Arc::<Keeper>::default());
@@ -236,7 +236,7 @@ async fn listeners_are_told_of_what_moves_and_of_what_is_lost() {
 }
 
 #[tokio::test]
-async fn what_a_killed_member_had_goes_to_the_others_and_they_keep_theirs() {
+async fn reassigns_only_partitions_of_killed_member() {
     let cluster = Cluster::with(&[("group.min.session.timeout.ms", "500")]).await;
     let (client, topic, group) = (cluster.client(), cluster.topic(6).await, group_name());
     let quick = ConsumerConfig { session_timeout_ms: 1_000, ..config(&group) };
@@ -248,7 +248,7 @@ async fn what_a_killed_member_had_goes_to_the_others_and_they_keep_theirs() {
     };
     until(&[(&survivors[0], 2), (&survivors[1], 2), (&victim, 2)]).await;
     let kept = [survivors[0].assignment(), survivors[1].assignment()];
-    // It says no word of farewell.
+    // The member sends no LeaveGroup.
     process.shutdown_background();
     until(&[(&survivors[0], 3), (&survivors[1], 3)]).await;
     for (survivor, kept) in survivors.iter().zip(kept) {
@@ -260,7 +260,7 @@ async fn what_a_killed_member_had_goes_to_the_others_and_they_keep_theirs() {
     drop(victim);
 }
 
-/// Reads with some members, whose offsets are committed when they give partitions up, until all records were seen.
+/// Polls `members`, which commit on revocation, until `count` records are seen.
 async fn read_all(members: &[&Consumer], seen: &mut Vec<ConsumerRecord>, count: usize) {
     let all = async {
         while seen.len() < count {
@@ -272,9 +272,10 @@ async fn read_all(members: &[&Consumer], seen: &mut Vec<ConsumerRecord>, count: 
     assert!(tokio::time::timeout(PATIENCE, all).await.is_ok(), "{} of {count}", seen.len());
 }
 
-/// Members of the first release offer `range` alone. Two rolling restarts bring a group to the new assignor, and nobody is refused.
+/// First-release members offer only `range`. Two rolling restarts migrate the group without
+/// rejecting any member.
 #[tokio::test]
-async fn a_group_changes_over_member_by_member_and_reads_each_record_once() {
+async fn rolling_assignor_migration_reads_each_record_once() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(4).await, group_name());
     for partition in 0..4 {
@@ -311,7 +312,7 @@ async fn a_group_changes_over_member_by_member_and_reads_each_record_once() {
 }
 
 #[tokio::test]
-async fn they_share_a_group_with_members_of_the_new_protocol() {
+async fn shares_group_with_consumer_protocol_members() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(6).await, group_name());
     let earlier = [(); 2].map(|()| member(&client, config(&group), &topic));

@@ -6,7 +6,7 @@ use client::{
     ProducerConfig, ProducerRecord, TransactionConfig, TransactionError, TransactionalProducer,
 };
 
-/// Copies the records of a topic to another one. Runs until something fails that cannot be tried again.
+/// Copies records from one topic to another until a non-retriable error occurs.
 pub(crate) async fn copy(
     client: &Client,
     from: &str,
@@ -28,7 +28,7 @@ pub(crate) async fn copy(
         if records.is_empty() {
             continue;
         }
-        // It fails when the partitions are lost. Whoever has them next reads these records again.
+        // Fails if the partitions were lost. Their next owner reprocesses these records.
         let Ok(group) = consumer.group_metadata() else { continue };
         match copy_all(&producer, records, to, &group).await {
             Err(error) if error.is_abortable() => {

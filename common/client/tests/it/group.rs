@@ -28,7 +28,7 @@ fn member(client: &Client, group: &str, topic: &str) -> Consumer {
     consumer
 }
 
-/// Polls all consumers until the condition holds.
+/// Polls all consumers while `not_yet` is true.
 async fn poll_while(consumers: &[&Consumer], not_yet: impl Fn() -> bool) {
     let polling = async {
         while not_yet() {
@@ -71,7 +71,7 @@ async fn members_share_the_partitions() {
     poll_while(&[&first], || first.assignment().len() < 4).await;
 }
 
-/// Commits what was read before partitions are given up.
+/// A listener that commits on revocation.
 #[derive(Debug)]
 struct Committer {
     consumer: Mutex<Option<Consumer>>,
@@ -96,7 +96,7 @@ impl RebalanceListener for Committer {
 }
 
 #[tokio::test]
-async fn who_commits_before_giving_up_hands_over_without_repetition() {
+async fn commit_on_revocation_avoids_duplicates() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(4).await, group_name());
     for partition in 0..4 {
@@ -151,13 +151,13 @@ async fn a_slow_caller_stays_a_member_and_a_stuck_one_does_not() {
     let later = client.admin().describe_group(&group).await.unwrap();
     assert_eq!(generation.members, later.members, "it has not polled for 2 s of 4");
     slow.take_rebalance_events();
-    // Now it does not poll for too long: the other member gets everything.
+    // Exceed the poll interval, so the other member gets all partitions.
     let other = member(&client, &group, &topic);
     poll_while(&[&other], || other.assignment().len() < 2).await;
     let at_0 = [(TopicPartition::new(topic.clone(), 0), 1)];
     let refused = slow.commit(&at_0).await;
     assert!(matches!(refused, Err(CommitError::Rebalanced(_)) | Ok(())), "{refused:?}");
-    // When it polls again it is told, and joins again.
+    // The next poll reports the loss and rejoins.
     let lost = std::cell::Cell::new(false);
     poll_while(&[&slow, &other], || {
         let events = slow.take_rebalance_events();
@@ -182,7 +182,7 @@ async fn a_subscription_can_change() {
 }
 
 #[tokio::test]
-async fn a_topic_that_grows_is_noticed() {
+async fn detects_added_partitions() {
     let cluster = Cluster::start().await;
     let (topic, group) = (cluster.topic(1).await, group_name());
     let soon = ClientConfig { metadata_max_age_ms: 100, ..ClientConfig::new(&cluster.bootstrap) };
@@ -214,7 +214,7 @@ async fn round_robin_and_auto_commit() {
     assert_eq!(client.admin().describe_group(&group).await.unwrap().state, "Empty");
 }
 
-/// A protocol that is not the consumer's: the leader tells each member how many there are.
+/// A custom protocol in which the leader sends each member the group size.
 #[derive(Debug, Default)]
 pub(crate) struct Counting {
     assigned: Mutex<Vec<Assigned>>,
@@ -259,7 +259,7 @@ impl GroupProtocol for Counting {
 }
 
 #[tokio::test]
-async fn a_group_can_have_a_protocol_of_its_own() {
+async fn supports_custom_group_protocol() {
     let cluster = Cluster::start().await;
     let (client, group) = (cluster.client(), group_name());
     let config = GroupConfig { heartbeat_interval_ms: 50, ..GroupConfig::new(&group) };
@@ -279,7 +279,7 @@ async fn a_group_can_have_a_protocol_of_its_own() {
     let (a, b) = (last(&protocols[0]).unwrap(), last(&protocols[1]).unwrap());
     assert_eq!((a.generation, &a.leader_id), (b.generation, &b.leader_id));
     assert!(a.is_leader() != b.is_leader());
-    // A follower that has nothing new to say would get the same generation again.
+    // A follower with unchanged metadata would stay in the same generation.
     let generation = a.generation;
     members[usize::from(b.is_leader())].rejoin();
     let next = async {
@@ -296,7 +296,7 @@ async fn a_group_can_have_a_protocol_of_its_own() {
 }
 
 #[tokio::test]
-async fn a_leader_that_comes_back_notices_partitions_that_were_added_meanwhile() {
+async fn returning_leader_detects_added_partitions() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(1).await, group_name());
     let member = || {
@@ -310,7 +310,7 @@ async fn a_leader_that_comes_back_notices_partitions_that_were_added_meanwhile()
     poll_while(&[&first], || first.assignment().is_empty()).await;
     first.close().await;
     client.admin().create_partitions(&[(topic.clone(), 3)]).await.unwrap();
-    // Soon enough to be given its old partition, without an assignment.
+    // Returns soon enough to get its old partition without a rebalance.
     let second = member();
     poll_while(&[&second], || second.assignment().len() < 3).await;
 }

@@ -24,7 +24,7 @@ pub(crate) fn join(client: &Client, config: &ConsumerConfig, topic: &str) -> Con
     consumer
 }
 
-/// Polls until each consumer has so many partitions.
+/// Polls until each consumer has the given number of partitions.
 pub(crate) async fn until(consumers: &[(&Consumer, usize)]) {
     let shared = async {
         while consumers.iter().any(|(consumer, count)| consumer.assignment().len() != *count) {
@@ -54,7 +54,8 @@ async fn the_coordinator_assigns_and_members_are_described() {
     assert_eq!(ids, BTreeSet::from([first.member_id().as_str(), second.member_id().as_str()]));
 }
 
-/// During a rolling upgrade some members speak the classic protocol, as those of earlier releases do.
+/// During a rolling upgrade some members speak the classic protocol, as those of earlier releases
+/// do.
 #[tokio::test]
 async fn members_of_both_protocols_share_a_group() {
     let cluster = Cluster::start().await;
@@ -101,7 +102,7 @@ async fn a_member_that_was_removed_reports_its_loss_and_joins_again() {
 }
 
 #[tokio::test]
-async fn a_static_member_comes_back_to_its_partitions() {
+async fn static_member_regains_its_partitions() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(4).await, group_name());
     let named =
@@ -116,7 +117,7 @@ async fn a_static_member_comes_back_to_its_partitions() {
     assert_eq!(again.assignment(), had);
     assert_eq!(second.take_rebalance_events(), [], "nothing has changed for it");
 
-    // Unlike under the classic protocol a third one does not take the place of a member that is there.
+    // Unlike in the classic protocol, a new member cannot fence a live one.
     let impatient = ConsumerConfig { session_timeout_ms: 200, ..named("1") };
     let third = join(&client, &impatient, &topic);
     let refused = tokio::time::timeout(PATIENCE, third.poll(PATIENCE)).await.unwrap();
@@ -132,7 +133,7 @@ async fn a_static_member_comes_back_to_its_partitions() {
 }
 
 #[tokio::test]
-async fn who_commits_before_partitions_are_given_up_repeats_nothing() {
+async fn commit_on_revocation_avoids_duplicates() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(2).await, group_name());
     for partition in 0..2 {
@@ -162,7 +163,7 @@ async fn who_commits_before_partitions_are_given_up_repeats_nothing() {
 }
 
 #[tokio::test]
-async fn partitions_that_stay_are_read_on() {
+async fn retained_partitions_keep_their_positions() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(4).await, group_name());
     for partition in 0..4 {
@@ -170,7 +171,7 @@ async fn partitions_that_stay_are_read_on() {
     }
     let (consumer, keeper) = (Consumer::new(&client, config(&group)), Arc::<Keeper>::default());
     consumer.subscribe_with(vec![topic.clone()], Arc::clone(&keeper) as _).unwrap();
-    // Nothing is committed: whatever is read again was not kept.
+    // Nothing is committed, so a duplicate would reveal a revoked partition.
     assert_eq!(poll_until(&consumer, 40).await.len(), 40);
     let other = join(&client, &config(&group), &topic);
     let mut again = 0;
@@ -191,7 +192,7 @@ async fn partitions_that_stay_are_read_on() {
 }
 
 #[tokio::test]
-async fn a_static_member_that_was_stuck_does_not_take_its_place_back() {
+async fn stalled_static_member_does_not_fence_its_replacement() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(1).await, group_name());
     let named = ConsumerConfig { group_instance_id: Some("1".to_owned()), ..config(&group) };

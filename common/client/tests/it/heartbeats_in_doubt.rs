@@ -1,4 +1,4 @@
-//! Members of a group whose coordinator assigns, when its answers are lost, late or errors.
+//! Server-side assignment with lost, late or failed coordinator responses.
 
 use client::{Client, ClientConfig, CommitError, ConsumerConfig, RebalanceEvent, TopicPartition};
 use protocol::{ApiKey, ErrorCode};
@@ -7,9 +7,9 @@ use crate::cluster::{Cluster, PATIENCE, group_name};
 use crate::heartbeats::{POLL, config, join, until};
 use crate::proxy::Proxy;
 
-/// The coordinator takes the member for another one with its `group.instance.id` when it joins again.
+/// On the retry, the coordinator sees the `group.instance.id` as already in use.
 #[tokio::test]
-async fn a_static_member_joins_though_the_answer_to_its_first_request_is_lost() {
+async fn static_member_joins_after_lost_first_response() {
     let cluster = Cluster::start().await;
     let (topic, group) = (cluster.topic(1).await, group_name());
     let proxy = Proxy::start(&cluster.bootstrap);
@@ -32,7 +32,7 @@ async fn a_static_member_joins_though_the_answer_to_its_first_request_is_lost() 
 }
 
 #[tokio::test]
-async fn a_topic_that_may_not_be_read_is_reported_and_costs_no_partitions() {
+async fn unauthorized_topic_is_reported_without_losing_partitions() {
     let cluster = Cluster::start().await;
     let (topic, group) = (cluster.topic(1).await, group_name());
     let proxy = Proxy::start(&cluster.bootstrap);
@@ -49,9 +49,9 @@ async fn a_topic_that_may_not_be_read_is_reported_and_costs_no_partitions() {
     assert_eq!((consumer.assignment().len(), consumer.take_rebalance_events().len()), (1, 0));
 }
 
-/// Only the group's configs say after which time a member that is not heard of may have lost its partitions.
+/// The session timeout is available only from the group's configs.
 #[tokio::test]
-async fn a_member_knows_how_long_its_group_waits_for_it() {
+async fn member_learns_group_session_timeout() {
     let cluster = Cluster::with(&[
         ("group.consumer.min.session.timeout.ms", "1000"),
         ("group.consumer.session.timeout.ms", "1000"),
@@ -75,10 +75,10 @@ async fn a_member_knows_how_long_its_group_waits_for_it() {
     assert!(tokio::time::timeout(PATIENCE, doubtful).await.is_ok());
 }
 
-/// The coordinator refuses an old epoch for partitions that the member does not have any more. Under the present one it would take the
-/// offset, behind which their new owner may have read on.
+/// The coordinator rejects a stale epoch for revoked partitions. A retry with the current epoch
+/// could overwrite the new owner's offset.
 #[tokio::test]
-async fn a_refused_commit_is_sent_again_only_for_partitions_that_the_member_has() {
+async fn retries_rejected_commit_only_for_owned_partitions() {
     let cluster = Cluster::start().await;
     let (topic, config) = (cluster.topic(2).await, config(&group_name()));
     let proxy = Proxy::start(&cluster.bootstrap);

@@ -16,7 +16,7 @@ fn lingering() -> ProducerConfig {
 }
 
 #[tokio::test]
-async fn what_lingers_when_the_partitions_are_lost_is_not_written() {
+async fn buffered_records_are_not_written_after_partition_loss() {
     let cluster = Cluster::start().await;
     let client = cluster.client();
     let (lines, results, group) = (cluster.topic(1).await, cluster.topic(1).await, group_name());
@@ -42,7 +42,7 @@ async fn what_lingers_when_the_partitions_are_lost_is_not_written() {
     assert!(matches!(delivery.await, Err(ProduceError::Closed)));
     assert!(matches!(producer.send(result()).await, Err(ProduceError::Closed)));
 
-    // The member joins again by itself: what it reads then is written under another lease.
+    // The member rejoins automatically and needs a new lease.
     let next = Producer::leased(&client, lingering(), consumer.lease());
     let delivery = next.send(ProducerRecord::new(results.clone(), "later")).await.unwrap();
     poll_until(&consumer, 1).await;

@@ -1,4 +1,4 @@
-//! A member that its group has gone on without.
+//! Members that were removed from their group.
 
 use std::slice::from_ref;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use crate::cluster::{Cluster, PATIENCE, from_start, group_name, numbered, poll_u
 use crate::proxy::Proxy;
 
 #[tokio::test]
-async fn it_does_not_take_back_what_its_successor_has_committed() {
+async fn lost_member_does_not_overwrite_successors_commit() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(1).await, group_name());
     write(&client, &topic, 0, &numbered(10)).await;
@@ -38,15 +38,15 @@ async fn it_does_not_take_back_what_its_successor_has_committed() {
     poll_until(&successor, 10).await;
     successor.commit(&[(partition.clone(), 10)]).await.unwrap();
     successor.close().await;
-    // The group is empty: nobody refuses it any more.
+    // The group is empty, so the coordinator would accept the commit.
     let late = stalled.commit(&[(partition.clone(), 1)]).await;
     assert!(matches!(late, Err(CommitError::Rebalanced(_))), "{late:?}");
     let committed = stalled.committed(from_ref(&partition)).await.unwrap();
     assert_eq!(committed, [(partition, 10)]);
 }
 
-/// A consumer that has read 1 of 10 records when the coordinator removes it from its group. It joins again by itself, but
-/// it does not poll; meanwhile another member gets its partition and commits all 10 records.
+/// A consumer removed from its group after reading 1 of 10 records. It rejoins automatically but
+/// does not poll, while another member takes its partition and commits all 10.
 struct Superseded {
     stalled: Consumer,
     client: Client,
@@ -101,7 +101,7 @@ impl Superseded {
     }
 }
 
-/// Has the coordinator remove a member that does not ask for it.
+/// Forcibly removes `member` from the group.
 pub(crate) async fn remove(cluster: &Cluster, group: &str, member: &Consumer) {
     let coordinator = cluster.connection().await;
     let member_id = member.member_id();
@@ -114,7 +114,7 @@ pub(crate) async fn remove(cluster: &Cluster, group: &str, member: &Consumer) {
     let removed = coordinator.call(&request).await.unwrap();
     let codes = removed.members.iter().map(|m| m.error_code).chain([removed.error_code]);
     if codes.into_iter().any(|code| code != 0) {
-        // Where the coordinator assigns, a member leaves by a heartbeat.
+        // With server-side assignment, a member leaves with a heartbeat.
         let farewell = ConsumerGroupHeartbeatRequest {
             group_id: protocol::Str::copy(group),
             member_id,
@@ -126,7 +126,7 @@ pub(crate) async fn remove(cluster: &Cluster, group: &str, member: &Consumer) {
 }
 
 #[tokio::test]
-async fn nor_when_it_has_joined_again_without_a_poll() {
+async fn rejoined_member_does_not_commit_before_polling() {
     let group = Superseded::start(None).await;
     for _ in 0..10 {
         assert!(!group.stalled.is_member());
@@ -136,7 +136,7 @@ async fn nor_when_it_has_joined_again_without_a_poll() {
     }
     assert_eq!(group.committed().await, Some(10));
 
-    // The poll that notices reports it before anything else, also when nothing else would ever happen.
+    // The poll must report the loss immediately, even if nothing else happens.
     let noticed = tokio::time::timeout(PATIENCE, group.stalled.poll(2 * PATIENCE)).await;
     assert!(matches!(noticed, Ok(Ok(records)) if records.is_empty()));
     let lost = RebalanceEvent::Lost(vec![group.partition.clone()]);
@@ -146,14 +146,14 @@ async fn nor_when_it_has_joined_again_without_a_poll() {
 }
 
 #[tokio::test]
-async fn nor_by_an_automatic_commit() {
+async fn lost_member_does_not_auto_commit() {
     let group = Superseded::start(Some(0)).await;
     group.stalled.poll(Duration::ZERO).await.unwrap();
     assert_eq!(group.committed().await, Some(10));
 }
 
 #[tokio::test]
-async fn nor_when_it_is_closed() {
+async fn lost_member_does_not_commit_on_close() {
     let group = Superseded::start(Some(3_600_000)).await;
     group.stalled.close().await;
     assert_eq!(group.committed().await, Some(10));
@@ -162,7 +162,7 @@ async fn nor_when_it_is_closed() {
 }
 
 #[tokio::test]
-async fn an_assignment_that_arrives_after_the_session_does_not_count() {
+async fn ignores_assignment_received_after_session_timeout() {
     let cluster = Cluster::start().await;
     let topic = cluster.topic(1).await;
     let config = ConsumerConfig {

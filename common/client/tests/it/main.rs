@@ -1,4 +1,4 @@
-//! The client against a broker, a broker behind a bad network, and something that only pretends to be one.
+//! Client tests against a real broker, a faulty network and a fake broker.
 
 mod admin;
 mod bad_broker;

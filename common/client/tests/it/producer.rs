@@ -57,7 +57,7 @@ async fn every_part_of_a_record_survives_every_compression() {
 }
 
 #[tokio::test]
-async fn a_batch_that_its_topic_does_not_take_is_written_in_pieces() {
+async fn splits_and_resends_rejected_batch() {
     let cluster = Cluster::start().await;
     let (client, topic) = (cluster.client(), cluster.topic(1).await);
     let limit = vec![("max.message.bytes".to_owned(), ConfigOp::Set("500".to_owned()))];
@@ -87,12 +87,12 @@ async fn a_batch_that_its_topic_does_not_take_is_written_in_pieces() {
 }
 
 #[tokio::test]
-async fn many_records_are_taken_in_order_up_to_one_that_is_too_large_and_each_fails_alone() {
+async fn send_all_stops_at_oversized_record_and_isolates_failures() {
     let cluster = Cluster::start().await;
     let (client, topic) = (cluster.client(), cluster.topic(1).await);
     let limit = vec![("max.message.bytes".to_owned(), ConfigOp::Set("500".to_owned()))];
     client.admin().alter_topic_configs(&topic, limit).await.unwrap();
-    // Most records have to wait for room.
+    // Most records must wait for buffer space.
     let config = ProducerConfig { buffer_bytes: 10_000, ..Default::default() };
     let producer = Producer::new(&client, config);
     let record = |value: String| ProducerRecord::new(topic.clone(), value);
@@ -115,7 +115,7 @@ async fn many_records_are_taken_in_order_up_to_one_that_is_too_large_and_each_fa
 }
 
 #[tokio::test]
-async fn a_topic_is_created_by_being_written_to() {
+async fn producing_auto_creates_topic() {
     let cluster = Cluster::start().await;
     let (client, topic) = (cluster.client(), format!("auto-{:016x}", fastrand::u64(..)));
     let config = ProducerConfig { batch_size_bytes: 200, linger_ms: 0, ..Default::default() };
@@ -146,7 +146,7 @@ async fn keys_decide_the_partition() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_written_is_refused() {
+async fn rejects_invalid_records() {
     let cluster = Cluster::start().await;
     let (client, topic) = (cluster.client(), cluster.topic(1).await);
     let producer = Producer::new(&client, ProducerConfig::default());
@@ -161,7 +161,7 @@ async fn what_cannot_be_written_is_refused() {
     let bad_name = ProducerRecord::new("no such name!", "v");
     let error = producer.send(bad_name).await.unwrap_err();
     assert!(matches!(error, ProduceError::Metadata(_)), "{error}");
-    // A refused batch fails alone: what comes after it is written.
+    // A rejected batch does not affect later ones.
     let config = vec![("max.message.bytes".to_owned(), ConfigOp::Set("1000".to_owned()))];
     client.admin().alter_topic_configs(&topic, config).await.unwrap();
     let large = producer.send(ProducerRecord::new(topic.clone(), vec![0; 5000])).await.unwrap();
@@ -176,7 +176,7 @@ async fn what_cannot_be_written_is_refused() {
 }
 
 #[tokio::test]
-async fn fewer_acks_work_too() {
+async fn supports_acks_0_and_1() {
     let cluster = Cluster::start().await;
     let client = cluster.client();
     for acks in [Acks::None, Acks::Leader] {
@@ -212,7 +212,7 @@ async fn a_small_buffer_makes_senders_wait_and_loses_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn idempotence_survives_a_network_that_breaks_off() {
+async fn idempotence_survives_disconnects() {
     let cluster = Cluster::start().await;
     let topic = cluster.topic(2).await;
     let proxy = Proxy::start(&cluster.bootstrap);

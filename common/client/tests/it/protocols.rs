@@ -1,4 +1,4 @@
-//! Which group protocol a consumer follows.
+//! Group protocol selection.
 
 use client::{Consumer, ConsumerConfig};
 
@@ -14,7 +14,7 @@ async fn consumers_join_where_the_brokers_serve_classic_groups_only() {
     until(&[(&first, 1), (&second, 1)]).await;
 }
 
-/// Before the brokers go back to an earlier release.
+/// As is done before a broker downgrade.
 #[tokio::test]
 async fn members_stay_when_the_feature_is_lowered() {
     let cluster = Cluster::start().await;
@@ -29,9 +29,9 @@ async fn members_stay_when_the_feature_is_lowered() {
     until(&[(&consumer, 2)]).await;
 }
 
-/// The session timeout and the place of a static member are those of the classic protocol.
+/// The session timeout and static membership keep their classic semantics.
 #[tokio::test]
-async fn what_a_program_has_set_counts() {
+async fn classic_only_settings_select_classic_protocol() {
     let cluster = Cluster::start().await;
     let (client, topic) = (cluster.client(), cluster.topic(1).await);
     let named = Some("1".to_owned());

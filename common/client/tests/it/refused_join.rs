@@ -1,4 +1,4 @@
-//! A consumer that its group does not take.
+//! A consumer that its group rejects.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use crate::cluster::{Cluster, PATIENCE, from_start, group_name, numbered, write}
 use crate::group::Counting;
 
 #[tokio::test]
-async fn it_joins_when_the_reason_is_gone() {
+async fn joins_once_rejection_is_resolved() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(1).await, group_name());
     write(&client, &topic, 0, &numbered(10)).await;
@@ -30,7 +30,7 @@ async fn it_joins_when_the_reason_is_gone() {
     }
     other.leave().await;
     let joined = async {
-        // The last try may have been refused before the other member left.
+        // The last attempt may have been rejected before the other member left.
         while consumer.assignment().is_empty() {
             let _ = consumer.poll(Duration::from_millis(20)).await;
         }

@@ -1,4 +1,4 @@
-//! Public items as programs use them. They build structs by literals, so a new field must not compile here.
+//! Public API compatibility. Structs are built with literals, so a new field fails to compile.
 
 use client::ListedOffset;
 

@@ -1,5 +1,5 @@
-//! Two consumers with one `group_instance_id`: the second takes the place of the first, which must not take it back.
-//! So it is under the classic protocol; see `heartbeats` for the other one.
+//! Static member fencing in the classic protocol: a fenced consumer must not reclaim its
+//! `group_instance_id`. See `heartbeats` for the consumer protocol.
 
 use std::time::Duration;
 
@@ -36,7 +36,7 @@ async fn until_assigned(consumer: &Consumer) {
     assert!(tokio::time::timeout(PATIENCE, assigned).await.is_ok());
 }
 
-/// Polls the older consumer until it fails; the newer one must keep its place meanwhile and afterwards.
+/// Polls `old` until it fails and asserts that `new` remains a member.
 async fn check_replaced(old: &Consumer, new: &Consumer) {
     let place = new.member_id();
     let refused = async {
@@ -60,7 +60,7 @@ async fn check_replaced(old: &Consumer, new: &Consumer) {
 }
 
 #[tokio::test]
-async fn a_member_that_was_replaced_joins_again_only_when_it_is_asked_to() {
+async fn fenced_member_rejoins_only_on_request() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(1).await, group_name());
     let old = start(&client, config(&group), &topic).await;
@@ -72,7 +72,7 @@ async fn a_member_that_was_replaced_joins_again_only_when_it_is_asked_to() {
 }
 
 #[tokio::test]
-async fn a_member_that_was_replaced_while_it_was_stuck_does_not_join_again() {
+async fn member_fenced_while_stalled_does_not_rejoin() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(1).await, group_name());
     let impatient = ConsumerConfig { max_poll_interval_ms: 200, ..config(&group) };
@@ -87,9 +87,9 @@ async fn a_member_that_was_replaced_while_it_was_stuck_does_not_join_again() {
     check_replaced(&old, &new).await;
 }
 
-/// A coordinator that takes over a group may know an earlier member id than the one that was given last.
+/// A new coordinator may know only an older member id.
 #[tokio::test]
-async fn a_new_member_whose_id_is_not_known_any_more_joins_with_another() {
+async fn new_member_with_unknown_id_rejoins_with_new_id() {
     let cluster = Cluster::start().await;
     let (topic, group) = (cluster.topic(1).await, group_name());
     let proxy = Proxy::start(&cluster.bootstrap);

@@ -1,4 +1,4 @@
-//! A broker that goes away and comes back.
+//! Broker restarts.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ async fn end(client: &Client) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn producer_and_group_go_on_where_they_were() {
+async fn producer_and_group_resume_after_restart() {
     let mut broker = TestBroker::start(&[]).await;
     let address = broker.addr();
     let client = Client::new(ClientConfig {
@@ -52,7 +52,7 @@ async fn producer_and_group_go_on_where_they_were() {
         }
     }
     let _each_delivery_tells = producer.close().await;
-    // What is acknowledged is there. Where the producer says that it cannot tell, either is right.
+    // Acknowledged records must be present. Those with an unknown outcome may be.
     let log = texts(&read(&client, "t", end(&client).await).await);
     let mut wanted = Vec::new();
     for (delivery, value) in deliveries.into_iter().zip(numbered(600)) {
@@ -75,7 +75,7 @@ async fn producer_and_group_go_on_where_they_were() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_patient_producer_waits_for_the_brokers_also_with_the_first_record_of_a_topic() {
+async fn first_record_waits_for_brokers_beyond_retry_timeout() {
     let mut broker = TestBroker::start(&[]).await;
     let address = broker.addr();
     broker.stop().await;
@@ -89,7 +89,7 @@ async fn a_patient_producer_waits_for_the_brokers_also_with_the_first_record_of_
         let producer = producer.clone();
         async move { producer.send(ProducerRecord::new("t", "first")).await }
     });
-    // Everything else gives up meanwhile.
+    // Other operations time out meanwhile.
     for _ in 0..2 {
         assert!(client.topic(&"t".into()).await.is_err());
     }

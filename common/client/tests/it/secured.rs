@@ -16,7 +16,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::cluster::{PATIENCE, from_start, numbered, poll_until, texts, write};
 
-/// It would try for longer than a test waits.
+/// Returns a client whose retry timeout exceeds the test's.
 fn client(address: &str, keys: &Properties) -> Client {
     let config = ClientConfig {
         retry_timeout_ms: 3_600_000,
@@ -42,7 +42,7 @@ async fn set_password(cluster: &ProtectedBroker, password: &str) {
         .unwrap();
 }
 
-/// With the topics `t` and `other`, and the user `ann`, who may write and read `t` in the group `g`.
+/// Starts a broker with topics `t` and `other`. User `ann` may write `t` and read it in group `g`.
 async fn start(configs: &[(&str, &str)]) -> ProtectedBroker {
     let cluster = ProtectedBroker::start(configs).await;
     let topics = ["t", "other"].map(|name| NewTopic::new(name).with_partitions(1));
@@ -74,7 +74,7 @@ async fn refusal(client: Client) -> String {
 }
 
 #[tokio::test]
-async fn a_refusal_is_reported_at_once_with_its_cause() {
+async fn authentication_failure_is_reported_immediately_with_cause() {
     let cluster = start(&[]).await;
     let anonymous = with(cluster.authority.trust(), &[("security.protocol", "SSL")]);
     let expired = with(cluster.authority.expired("ann").inline(), &[("security.protocol", "SSL")]);
@@ -90,7 +90,7 @@ async fn a_refusal_is_reported_at_once_with_its_cause() {
 }
 
 #[tokio::test]
-async fn rights_on_topic_and_group_are_enough_and_a_missing_one_is_named() {
+async fn topic_and_group_acls_suffice_and_missing_one_is_named() {
     let cluster = start(&[]).await;
     let ann = login(&cluster, "SCRAM-SHA-512", "ann", "first");
     write(&ann, "t", 0, &numbered(3)).await;
@@ -126,7 +126,7 @@ async fn rights_on_topic_and_group_are_enough_and_a_missing_one_is_named() {
 }
 
 #[tokio::test]
-async fn what_waits_for_a_brokers_pause_is_not_written_when_its_lease_has_ended() {
+async fn throttled_request_is_not_written_after_lease_ends() {
     let cluster = start(&[]).await;
     let quota = [("producer_byte_rate".to_owned(), Some(1000.0))].into();
     admin(&cluster).set_user_quotas("ann", &quota).await.unwrap();
@@ -169,7 +169,7 @@ async fn a_connection_outlives_its_sessions() {
 }
 
 #[tokio::test]
-async fn producer_and_consumer_go_on_when_their_password_is_valid_again() {
+async fn clients_resume_when_password_is_valid_again() {
     let cluster = start(&[("connections.max.reauth.ms", "1500")]).await;
     let ann = login(&cluster, "SCRAM-SHA-512", "ann", "first");
     let (producer, consumer) = (Producer::new(&ann, ProducerConfig::default()), member(&ann, "g"));

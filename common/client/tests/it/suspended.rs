@@ -7,7 +7,7 @@ use tokio::time::timeout;
 use crate::cluster::{Cluster, PATIENCE};
 
 #[tokio::test]
-async fn a_call_that_is_suspended_while_it_connects_holds_up_no_other() {
+async fn call_suspended_while_connecting_does_not_block_others() {
     let cluster = Cluster::start().await;
     let topic = Str::from(cluster.topic(1).await);
     let client = cluster.client();

@@ -1,4 +1,4 @@
-//! Topics that are deleted and created again under the same name, while a group reads them.
+//! Topics that are recreated while a group consumes them.
 
 use std::slice::from_ref;
 use std::time::Duration;
@@ -12,7 +12,6 @@ use protocol::ApiKey;
 use crate::cluster::{Cluster, PATIENCE, from_start, group_name, numbered, poll_until, write};
 use crate::proxy::Proxy;
 
-/// Another topic under the same name.
 async fn create_again(cluster: &Cluster, topic: &str) {
     let deleted = cluster.client().admin().delete_topics(&[topic.to_owned()]).await.unwrap();
     assert_eq!(deleted, [(topic.to_owned(), Ok(()))]);
@@ -65,7 +64,7 @@ async fn offsets_of_a_deleted_topic_are_not_committed_for_the_next_one() {
 }
 
 #[tokio::test]
-async fn nor_where_commits_name_topics_by_their_names() {
+async fn deleted_topic_offsets_are_skipped_when_committing_by_name() {
     let cluster = Cluster::start().await;
     let older = Proxy::with_versions(&cluster.bootstrap, &[(ApiKey::OffsetCommit, 9)]);
     offsets_count_for_the_topic_that_was_read(&cluster, &older.client()).await;
@@ -85,9 +84,9 @@ async fn a_record_for_a_partition_that_the_new_topic_lacks_fails() {
     assert!(matches!(failed, Ok(Err(ProduceError::UnknownPartition(_)))), "{failed:?}");
 }
 
-/// `vltava consume` in a group does this, before anybody has written to the topic.
+/// `vltava consume` does this when it joins a group before the first write.
 #[tokio::test]
-async fn a_topic_that_is_younger_than_the_subscription_is_read_from_its_beginning() {
+async fn topic_created_after_subscription_is_read_from_beginning() {
     let cluster = Cluster::start().await;
     let (client, topic) = (cluster.client(), format!("topic-{:016x}", fastrand::u64(..)));
     let config = ConsumerConfig { group_id: Some(group_name()), ..Default::default() };

@@ -1,4 +1,4 @@
-//! Transactions end to end: what is committed is seen, with its offsets, and nothing else is.
+//! End-to-end transaction tests: only committed records and offsets are visible.
 
 use std::collections::BTreeSet;
 
@@ -38,7 +38,7 @@ async fn committed_records_are_seen_and_aborted_ones_are_not() {
 }
 
 #[tokio::test]
-async fn nor_are_they_in_a_cluster_that_has_not_finalized_the_second_protocol() {
+async fn aborted_records_are_hidden_in_first_protocol() {
     let cluster = Cluster::start().await;
     let proxy = Proxy::without_features(&cluster.bootstrap);
     see_committed_only(&cluster, &proxy.client()).await;
@@ -67,7 +67,7 @@ async fn see_committed_only(cluster: &Cluster, client: &Client) {
 }
 
 #[tokio::test]
-async fn offsets_are_committed_with_what_was_made_of_the_records() {
+async fn commits_offsets_atomically_with_output() {
     let cluster = Cluster::start().await;
     let (client, input, output) =
         (cluster.client(), cluster.topic(1).await, cluster.topic(1).await);
@@ -92,7 +92,7 @@ async fn offsets_are_committed_with_what_was_made_of_the_records() {
     let committed = consumer.committed(std::slice::from_ref(&partition)).await.unwrap();
     assert_eq!(committed, [(partition.clone(), 10)]);
 
-    // A member that the group has gone on without cannot commit: the transaction can only be aborted.
+    // A fenced member cannot commit, so the transaction must abort.
     let stale = consumer.group_metadata().unwrap();
     consumer.close().await;
     assert!(matches!(consumer.group_metadata(), Err(CommitError::Rebalanced(_))));
@@ -102,7 +102,7 @@ async fn offsets_are_committed_with_what_was_made_of_the_records() {
     assert!(producer.commit_transaction().await.unwrap_err().is_abortable());
     producer.abort_transaction().await.unwrap();
 
-    // Offsets of a group without members need nobody's name.
+    // A group without members needs no member id.
     producer.begin_transaction().await.unwrap();
     let group = GroupMetadata::of_group(config.group_id.clone().unwrap());
     producer.send_offsets_to_transaction(&[(partition.clone(), 15)], &group).await.unwrap();
@@ -113,7 +113,7 @@ async fn offsets_are_committed_with_what_was_made_of_the_records() {
 }
 
 #[tokio::test]
-async fn a_producer_is_replaced_by_the_next_one_with_its_id() {
+async fn new_producer_with_same_id_fences_old_one() {
     let cluster = Cluster::start().await;
     let topic = cluster.topic(1).await;
     let first = ready(&cluster.client(), &topic).await;
@@ -121,7 +121,7 @@ async fn a_producer_is_replaced_by_the_next_one_with_its_id() {
     send(&first, &topic, &["of the first".to_owned()]).await;
     let second = ready(&cluster.client(), &topic).await;
     let late = first.commit_transaction().await.unwrap_err();
-    // A leader that refuses the epoch does not say why; the coordinator does.
+    // Only the coordinator reports why the epoch was rejected.
     if late.is_abortable() {
         let fenced = first.abort_transaction().await.unwrap_err();
         assert!(matches!(fenced, TransactionError::Fenced(_)), "{fenced}");
@@ -151,7 +151,7 @@ async fn a_program_that_is_stopped_and_started_again_copies_each_record_once() {
     }
 }
 
-/// The coordinator aborts it, so that readers need not wait for a producer that is gone. This one is still there.
+/// The coordinator aborts it to unblock readers, although this producer is still alive.
 #[tokio::test]
 async fn a_transaction_that_takes_too_long_is_not_committed() {
     let often = "transaction.abort.timed.out.transaction.cleanup.interval.ms";
@@ -172,7 +172,7 @@ async fn a_transaction_that_takes_too_long_is_not_committed() {
 }
 
 #[tokio::test]
-async fn a_refused_record_costs_the_transaction_and_not_the_producer() {
+async fn rejected_record_is_abortable_not_fatal() {
     let cluster = Cluster::start().await;
     let topic = cluster.topic(1).await;
     let producer = ready(&cluster.client(), &topic).await;
@@ -192,7 +192,7 @@ async fn a_refused_record_costs_the_transaction_and_not_the_producer() {
     assert_eq!(texts(&poll_until(&consumer, 1).await), ["good"]);
 }
 
-/// Whoever begins where the group has committed must not begin before what a transaction is about to commit.
+/// A consumer must not resume from an offset that a pending transaction will replace.
 #[tokio::test]
 async fn a_consumer_waits_for_offsets_that_are_being_committed() {
     let cluster = Cluster::start().await;
@@ -207,7 +207,7 @@ async fn a_consumer_waits_for_offsets_that_are_being_committed() {
     producer.send_offsets_to_transaction(&offsets, &metadata).await.unwrap();
 
     let config = ConsumerConfig { group_id: Some(group), ..from_start() };
-    // However long the transaction runs, that is no failure.
+    // A long-running transaction must not cause a timeout.
     let impatient = ClientConfig { retry_timeout_ms: 1, ..ClientConfig::new(&cluster.bootstrap) };
     let consumer = Consumer::new(&Client::new(impatient), config);
     consumer.assign(vec![partition]);

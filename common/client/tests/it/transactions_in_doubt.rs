@@ -1,4 +1,4 @@
-//! Transactions over a network that loses requests and answers, and with coordinators that move: each call has its effect once.
+//! Each transactional call takes effect once, despite lost messages and coordinator changes.
 
 use client::{
     Consumer, GroupMetadata, ProducerConfig, TopicPartition, TransactionConfig,
@@ -10,7 +10,7 @@ use crate::cluster::{Cluster, group_name, poll_until, texts};
 use crate::proxy::Proxy;
 use crate::transactions::{committed_only, ready, send};
 
-/// Every call is repeated for as long as its outcome is in doubt; what is committed is there once.
+/// Retries every call with an unknown outcome and checks that records are committed once.
 async fn survive_a_broken_network(cluster: &Cluster, proxy: Proxy) {
     let topic = cluster.topic(2).await;
     let client = proxy.client();
@@ -40,20 +40,20 @@ async fn survive_a_broken_network(cluster: &Cluster, proxy: Proxy) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn transactions_survive_a_network_that_breaks_off() {
+async fn transactions_survive_disconnects() {
     let cluster = Cluster::start().await;
     let proxy = Proxy::start(&cluster.bootstrap);
     survive_a_broken_network(&cluster, proxy).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn and_so_do_those_of_the_first_protocol() {
+async fn first_protocol_survives_disconnects() {
     let cluster = Cluster::of_first_protocol().await;
     let proxy = Proxy::start(&cluster.bootstrap);
     survive_a_broken_network(&cluster, proxy).await;
 }
 
-/// The coordinator has done what it was asked, but the answer does not say so, or does not come.
+/// The coordinator applies each request, but the response is lost or an error.
 async fn survive_doubtful_answers(cluster: &Cluster, proxy: Proxy) {
     let (topic, group) = (cluster.topic(1).await, group_name());
     let partition = TopicPartition::new(topic.clone(), 0);
@@ -97,14 +97,14 @@ async fn survive_doubtful_answers(cluster: &Cluster, proxy: Proxy) {
 }
 
 #[tokio::test]
-async fn answers_that_are_lost_or_wrong_change_nothing() {
+async fn tolerates_lost_or_failed_responses() {
     let cluster = Cluster::start().await;
     let proxy = Proxy::start(&cluster.bootstrap);
     survive_doubtful_answers(&cluster, proxy).await;
 }
 
 #[tokio::test]
-async fn nor_do_they_in_the_first_protocol() {
+async fn first_protocol_tolerates_lost_or_failed_responses() {
     let cluster = Cluster::of_first_protocol().await;
     let proxy = Proxy::start(&cluster.bootstrap);
     survive_doubtful_answers(&cluster, proxy).await;

@@ -1,4 +1,4 @@
-//! Calls of a transactional producer that end without an answer: the time is up, or the caller stops waiting.
+//! Transactional calls that time out or are cancelled.
 
 use std::time::Duration;
 
@@ -12,9 +12,9 @@ use crate::cluster::{Cluster, PATIENCE, group_name, poll_until, texts};
 use crate::proxy::Proxy;
 use crate::transactions::{committed_only, ready, send};
 
-/// A producer that does not wait long for its coordinator.
+/// Returns a producer with a short coordinator timeout.
 async fn impatient(client: &Client, id: &str) -> TransactionalProducer {
-    // The first one that asks for a coordinator waits until there are any.
+    // The first lookup waits for the coordinators to become available.
     ready(client, id).await;
     let config = ProducerConfig { max_block_ms: 2_000, ..ProducerConfig::default() };
     let producer = TransactionalProducer::new(client, config, TransactionConfig::new(id));
@@ -22,14 +22,14 @@ async fn impatient(client: &Client, id: &str) -> TransactionalProducer {
     producer
 }
 
-/// Writes one record in a transaction of its own.
+/// Writes one record in a separate transaction.
 async fn write_committed(producer: &TransactionalProducer, topic: &str, value: &str) {
     producer.begin_transaction().await.unwrap();
     send(producer, topic, &[value.to_owned()]).await;
     producer.commit_transaction().await.unwrap();
 }
 
-/// Fails unless just these records are committed.
+/// Asserts that exactly these records are committed.
 async fn check_committed(cluster: &Cluster, topic: &str, want: &[&str]) {
     let consumer = Consumer::new(&cluster.client(), committed_only());
     consumer.assign(vec![TopicPartition::new(topic.to_owned(), 0)]);
@@ -39,11 +39,11 @@ async fn check_committed(cluster: &Cluster, topic: &str, want: &[&str]) {
 }
 
 #[tokio::test]
-async fn a_commit_that_a_broker_does_not_answer_is_repeated_by_the_caller() {
+async fn caller_retries_timed_out_commit() {
     let cluster = Cluster::start().await;
     let topic = cluster.topic(1).await;
     let proxy = Proxy::start(&cluster.bootstrap);
-    // The call ends when its own time is up.
+    // Only the call's own timeout applies.
     let client = Client::new(ClientConfig { request_timeout_ms: u32::MAX, ..proxy.config() });
     let producer = impatient(&client, &topic).await;
     producer.begin_transaction().await.unwrap();
@@ -60,7 +60,7 @@ async fn a_commit_that_a_broker_does_not_answer_is_repeated_by_the_caller() {
 }
 
 #[tokio::test]
-async fn closing_finishes_a_commit_that_the_caller_has_not_waited_for() {
+async fn close_completes_cancelled_commit() {
     let cluster = Cluster::start().await;
     let topic = cluster.topic(1).await;
     let proxy = Proxy::start(&cluster.bootstrap);
@@ -76,7 +76,7 @@ async fn closing_finishes_a_commit_that_the_caller_has_not_waited_for() {
 }
 
 #[tokio::test]
-async fn a_caller_that_stops_waiting_for_offsets_cannot_commit_without_them() {
+async fn cancelled_send_offsets_prevents_commit() {
     let cluster = Cluster::start().await;
     let topic = cluster.topic(1).await;
     let proxy = Proxy::start(&cluster.bootstrap);
@@ -94,9 +94,10 @@ async fn a_caller_that_stops_waiting_for_offsets_cannot_commit_without_them() {
     check_committed(&cluster, &topic, &["later"]).await;
 }
 
-/// Under the first protocol the coordinator may have a transaction that the producer has not been told of.
+/// In the first protocol, the coordinator may have started a transaction without the producer
+/// knowing.
 #[tokio::test]
-async fn a_partition_whose_addition_was_not_answered_costs_the_transaction_only() {
+async fn add_partition_timeout_is_abortable() {
     let cluster = Cluster::of_first_protocol().await;
     let topic = cluster.topic(1).await;
     let proxy = Proxy::start(&cluster.bootstrap);
@@ -112,7 +113,7 @@ async fn a_partition_whose_addition_was_not_answered_costs_the_transaction_only(
 }
 
 #[tokio::test]
-async fn nor_does_a_group_whose_addition_was_not_answered() {
+async fn add_offsets_timeout_is_abortable() {
     let cluster = Cluster::of_first_protocol().await;
     let topic = cluster.topic(1).await;
     let proxy = Proxy::start(&cluster.bootstrap);
@@ -130,7 +131,7 @@ async fn nor_does_a_group_whose_addition_was_not_answered() {
 }
 
 #[tokio::test]
-async fn a_group_that_may_not_be_used_costs_the_transaction_only() {
+async fn unauthorized_group_is_abortable() {
     let cluster = Cluster::start().await;
     let topic = cluster.topic(1).await;
     let proxy = Proxy::start(&cluster.bootstrap);

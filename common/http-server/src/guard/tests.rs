@@ -4,7 +4,7 @@ fn guard(listen: &str, advertised: Option<&str>) -> Guard {
     Guard::new(listen.parse().unwrap(), advertised)
 }
 
-/// Whether a request with this host and, from a browser, this origin is let through.
+/// Returns whether the guard accepts the request.
 fn passes(guard: &Guard, method: Method, host: &str, origin: Option<&str>) -> bool {
     let mut headers = HeaderMap::new();
     headers.insert(header::HOST, host.parse().unwrap());
@@ -15,7 +15,7 @@ fn passes(guard: &Guard, method: Method, host: &str, origin: Option<&str>) -> bo
 }
 
 #[test]
-fn pages_of_other_origins_change_nothing() {
+fn rejects_cross_origin_mutations() {
     for listen in ["127.0.0.1:8083", "0.0.0.0:8083"] {
         let guard = guard(listen, None);
         let of = |origin| passes(&guard, Method::POST, "localhost:8083", origin);
@@ -28,7 +28,7 @@ fn pages_of_other_origins_change_nothing() {
 }
 
 #[test]
-fn pages_that_give_the_server_a_name_of_theirs_are_refused() {
+fn rejects_dns_rebinding() {
     let (name, page) = ("example.com:8083", Some("http://example.com:8083"));
     let local = guard("127.0.0.1:8083", None);
     assert!(!passes(&local, Method::GET, name, None));
@@ -54,7 +54,7 @@ fn allowed_origins_may_use_the_allowed_methods() {
 }
 
 #[test]
-fn hosts_are_cut_out_of_authorities() {
+fn extracts_host_from_authority() {
     for (authority, expected) in [("a:1", "a"), ("a", "a"), ("[::1]:1", "::1"), ("[::1]", "::1")] {
         assert_eq!(host(authority), expected);
     }

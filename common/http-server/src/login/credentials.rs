@@ -1,4 +1,4 @@
-//! The header `Authorization`.
+//! Parsing of the `Authorization` header.
 
 use std::fmt;
 
@@ -8,10 +8,11 @@ use base64::prelude::BASE64_STANDARD;
 
 use super::Denied;
 
-/// Room for a token with many claims.
+/// Large enough for a token with many claims.
 const MAX_HEADER_BYTES: usize = 16 << 10;
 
-/// What a request logs in with. No part is empty or has a control character, which SASL's messages use as separators.
+/// Credentials of a request. Each part is non-empty and free of control characters, which SASL uses
+/// as separators.
 #[derive(Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Credentials {
@@ -20,10 +21,10 @@ pub enum Credentials {
 }
 
 impl Credentials {
-    /// Those of a request, not verified yet.
+    /// Parses a request's credentials without verifying them.
     ///
     /// # Errors
-    /// When the header is there and has neither form.
+    /// If the header is present but malformed.
     pub fn of(headers: &HeaderMap) -> Result<Option<Credentials>, Denied> {
         let Some(value) = headers.get(header::AUTHORIZATION) else { return Ok(None) };
         let text = value.to_str().ok().filter(|text| text.len() <= MAX_HEADER_BYTES);

@@ -1,4 +1,4 @@
-//! Why a request does not reach its route.
+//! Authentication and authorization failures.
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
@@ -6,7 +6,7 @@ use security::acl::{Operation, ResourceType};
 
 use super::User;
 
-/// No message repeats anything of the credentials.
+/// Reason for denying a request. Messages never include credentials.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Denied {
@@ -16,16 +16,16 @@ pub enum Denied {
     NoLogin,
     #[error("the user, the password or the token is wrong")]
     WrongLogin,
-    /// With the principal and the right that it lacks.
+    /// Names the principal and the missing permission.
     #[error("{0}")]
     Forbidden(String),
-    /// The login or its rights cannot be checked now.
+    /// The credentials or permissions cannot be checked now.
     #[error("{0}")]
     Unavailable(String),
 }
 
 impl Denied {
-    /// For a user that may not do the operation on the resource of this type and name.
+    /// Creates the error for a user not authorized for `operation` on the resource.
     pub fn lacks(user: &User, operation: Operation, of: ResourceType, name: &str) -> Denied {
         let principal = &user.principal;
         Denied::Forbidden(format!(
@@ -42,7 +42,7 @@ impl Denied {
         }
     }
 
-    /// The response, whose body `in_format` makes of a status and a message.
+    /// Builds the response, using `in_format` to render the status and message.
     pub fn respond(&self, in_format: impl FnOnce(StatusCode, String) -> Response) -> Response {
         let mut response = in_format(self.status(), self.to_string());
         let (name, value) = match self {

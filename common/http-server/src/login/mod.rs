@@ -1,6 +1,6 @@
-//! Who sent a request to a port with [`crate::Https`]: the principal of a password, a token or a certificate.
+//! Authenticates requests to a [`crate::Https`] port by password, token or certificate.
 //!
-//! Whether a password or token is right, and what the principal may do, is decided by the owner of the port.
+//! The port's owner verifies passwords and tokens and handles authorization.
 
 mod credentials;
 mod denied;
@@ -23,13 +23,13 @@ use remembered::Remembered;
 
 use crate::tls::Caller;
 
-/// Verifications at a time. Each costs a key derivation, and whoever reaches the port can ask for one.
+/// Maximum concurrent verifications. Each costs a key derivation and any client can trigger one.
 const MAX_VERIFICATIONS: usize = 8;
-/// Requests that are verified or wait for a turn. A port cannot close their connections to make room for a probe.
+/// Maximum requests in or awaiting verification. Their connections cannot be evicted for a probe.
 const MAX_UNVERIFIED: usize = 48;
-/// For the wait for a turn and the verification together.
+/// Covers both queueing and verification.
 const VERIFICATION_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long verified credentials are taken without another verification.
+/// Time for which verified credentials are cached.
 pub const LIFETIME: Duration = Duration::from_secs(30);
 
 /// The sender of a request.
@@ -41,19 +41,19 @@ pub struct User {
 }
 
 impl User {
-    /// The sender of a request that needs no login; `None` on a port without [`crate::Https`].
+    /// Returns the anonymous user of a request, or `None` on a port without [`crate::Https`].
     pub fn anonymous(request: &Parts) -> Option<User> {
         let address = request.extensions.get::<Caller>()?.address;
         Some(User { principal: Principal::anonymous(), address })
     }
 }
 
-/// Whether a request came to a port with [`crate::Https`] without TLS.
+/// Returns whether a request reached a [`crate::Https`] port in plaintext.
 pub fn is_plain(request: &Parts) -> bool {
     request.extensions.get::<Caller>().is_some_and(|caller| !caller.is_encrypted)
 }
 
-/// The logins of one API.
+/// Authenticator of one API.
 #[derive(Debug)]
 pub struct Logins {
     remembered: Mutex<Remembered>,
@@ -72,11 +72,12 @@ impl Default for Logins {
 }
 
 impl Logins {
-    /// Who sent `request`. The header `Authorization` wins over a certificate. `verify` returns the principal of credentials, and how
-    /// long they are valid; it is not asked again for them within that time or [`LIFETIME`], whichever is shorter.
+    /// Authenticates `request`, preferring the `Authorization` header to a certificate. `verify`
+    /// returns the principal and its validity. The result is cached for that long, at most
+    /// [`LIFETIME`].
     ///
     /// # Errors
-    /// When the request has no TLS, no login or a wrong one, or when its login cannot be verified now.
+    /// If the request lacks TLS or valid credentials, or verification is unavailable.
     pub async fn user<F>(
         &self,
         request: &Parts,

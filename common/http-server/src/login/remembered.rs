@@ -1,4 +1,4 @@
-//! Credentials that were verified lately. Only their hashes are kept, under a key that dies with the process.
+//! Cache of verified credentials. Stores only hashes under a per-process key.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -15,9 +15,9 @@ pub(super) const MAX_REMEMBERED: usize = 4_096;
 pub(super) type Digest = Vec<u8>;
 
 pub(super) struct Remembered {
-    /// Without random numbers, nothing is remembered.
+    /// `None` if randomness is unavailable, which disables the cache.
     key: Option<hmac::Key>,
-    /// With the end of each.
+    /// Principals with their expiry times.
     principals: HashMap<Digest, (Principal, Instant)>,
 }
 
@@ -30,7 +30,7 @@ impl Default for Remembered {
 
 impl Remembered {
     pub(super) fn digest(&self, credentials: &Credentials) -> Option<Digest> {
-        // A user is not empty, and has no colon.
+        // User names are non-empty and contain no colon.
         let (user, secret) = match credentials {
             Credentials::Basic { user, password } => (user.as_str(), password),
             Credentials::Bearer { token } => ("", token),
@@ -44,7 +44,7 @@ impl Remembered {
         (now < *end).then(|| principal.clone())
     }
 
-    /// When there is no room, the one that ends first is forgotten.
+    /// Inserts an entry. If the cache is full, evicts the one that expires first.
     pub(super) fn insert(&mut self, digest: Digest, principal: Principal, end: Instant) {
         if self.principals.len() >= MAX_REMEMBERED
             && let Some((first, _)) = self.principals.iter().min_by_key(|(_, (_, end))| *end)

@@ -24,7 +24,7 @@ fn basic(text: &str) -> String {
     format!("Basic {}", BASE64_STANDARD.encode(text))
 }
 
-/// Takes the password `right:one` of every user, and counts how often it is asked.
+/// Authenticates with a verifier that accepts `right:one` and counts its calls.
 async fn name(logins: &Logins, request: Parts, asked: &Cell<u32>) -> Result<String, Denied> {
     let verify = |credentials| {
         asked.set(asked.get() + 1);
@@ -40,7 +40,7 @@ async fn name(logins: &Logins, request: Parts, asked: &Cell<u32>) -> Result<Stri
 }
 
 #[tokio::test]
-async fn only_right_credentials_are_remembered_and_no_longer_than_they_are_valid() {
+async fn caches_only_valid_credentials_until_expiry() {
     let (logins, asked) = (Logins::default(), Cell::new(0));
     for (header, expected, times) in [
         (basic("ann:right:one"), Ok("ann"), 1),
@@ -58,7 +58,7 @@ async fn only_right_credentials_are_remembered_and_no_longer_than_they_are_valid
 }
 
 #[tokio::test]
-async fn nothing_is_verified_without_tls_or_of_a_malformed_header() {
+async fn skips_verification_without_tls_or_with_malformed_header() {
     let (logins, asked) = (Logins::default(), Cell::new(0));
     let plain = request(false, None, Some(&basic("ann:right:one")));
     assert_eq!(name(&logins, plain, &asked).await, Err(Denied::NotEncrypted));
@@ -73,7 +73,7 @@ async fn nothing_is_verified_without_tls_or_of_a_malformed_header() {
 }
 
 #[tokio::test]
-async fn few_credentials_are_verified_at_a_time_and_few_wait() {
+async fn limits_concurrent_and_queued_verifications() {
     let (logins, asked) = (Logins::default(), Cell::new(0));
     let request = request(true, None, Some(&basic("ann:slow")));
     let verify = |_| {
@@ -89,7 +89,7 @@ async fn few_credentials_are_verified_at_a_time_and_few_wait() {
 }
 
 #[test]
-fn credentials_are_forgotten_at_their_end_and_to_make_room() {
+fn evicts_credentials_on_expiry_and_when_full() {
     let (mut remembered, now) = (Remembered::default(), Instant::now());
     let digest = |number: usize| number.to_be_bytes().to_vec();
     for number in 0..=MAX_REMEMBERED {

@@ -22,7 +22,7 @@ fn a_keytab_gives_the_newest_and_strongest_key_of_its_principal() {
 }
 
 #[test]
-fn any_keytab_is_read_back_and_a_damaged_one_gives_an_error_or_a_usable_key() {
+fn keytab_round_trips_and_corruption_is_handled() {
     for seed in 0..3000 {
         let rng = &mut Rng::with_seed(seed);
         let key: Vec<u8> = (0..16).map(|_| rng.u8(..)).collect();
@@ -50,7 +50,7 @@ fn each_of_two_keys_with_one_version_number_opens_its_tickets() {
 }
 
 #[test]
-fn a_ciphertext_of_any_length_is_refused() {
+fn rejects_invalid_ciphertext_of_any_length() {
     for key in [Key::random(17).unwrap(), Key::random(18).unwrap()] {
         for length in 0..80 {
             let data = fields(&[(2, octets(&vec![7; length]))]);
@@ -61,7 +61,7 @@ fn a_ciphertext_of_any_length_is_refused() {
 }
 
 #[test]
-fn integers_have_as_few_bytes_as_their_sign_allows() {
+fn integers_use_minimal_encoding() {
     for (value, length) in
         [(0, 1), (127, 1), (128, 2), (-128, 1), (-129, 2), (0x8003, 3), (i64::MIN, 8)]
     {

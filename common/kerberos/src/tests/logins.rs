@@ -9,7 +9,7 @@ fn continued(step: Step) -> (ServerExchange, Vec<u8>) {
     (exchange, bytes)
 }
 
-/// Both sides when the broker has made its offer, and that offer.
+/// Runs the exchange up to the broker's offer. Returns both sides and the offer.
 fn offered(
     broker: &Broker,
     ticket: &Ticket,
@@ -26,7 +26,7 @@ fn is_ann(step: &Result<Step, Refusal>) -> bool {
 }
 
 #[test]
-fn a_ticket_under_any_key_of_the_keytab_logs_in_within_the_tolerance_for_clocks() {
+fn accepts_ticket_for_any_keytab_key_within_clock_skew() {
     let broker = Broker::new();
     for (order, clock) in [
         (VALID, NOW - 5 * MINUTE),
@@ -39,7 +39,7 @@ fn a_ticket_under_any_key_of_the_keytab_logs_in_within_the_tolerance_for_clocks(
 }
 
 #[test]
-fn each_refusal_has_its_cause() {
+fn rejections_report_their_cause() {
     let of_another = Ticket { client: name("bob"), ..VALID.ticket() };
     for (ticket, clock, cause) in [
         (Order { service: "web/h", key: 9, ..VALID }.ticket(), NOW, "another service, web/h@HOME"),
@@ -61,7 +61,7 @@ fn each_refusal_has_its_cause() {
 }
 
 #[test]
-fn a_token_is_accepted_once_and_a_reply_only_by_its_login() {
+fn rejects_replayed_token_and_reply() {
     let (broker, ticket) = (Broker::new(), VALID.ticket());
     let (_, token) = Initiator::begin(&ticket, NOW).unwrap();
     let (_, reply) = continued(broker.ticket(&token).unwrap());
@@ -70,7 +70,7 @@ fn a_token_is_accepted_once_and_a_reply_only_by_its_login() {
 }
 
 #[test]
-fn the_choice_is_the_clients_own_has_no_layer_and_cannot_change_the_user() {
+fn layer_choice_must_be_authentic_and_none_and_cannot_change_user() {
     let (broker, ticket) = (Broker::new(), VALID.ticket());
     let choices: [(&[u8], bool); 4] =
         [(b"\x01\0\0\0admin", true), (b"\x04\0\0\0", false), (b"\x01", false), (b"", false)];
@@ -89,7 +89,7 @@ fn the_choice_is_the_clients_own_has_no_layer_and_cannot_change_the_user() {
 }
 
 #[test]
-fn no_damaged_token_is_accepted_after_the_whole_one() {
+fn rejects_mutated_replays() {
     let (broker, ticket) = (Broker::new(), VALID.ticket());
     let (_, token) = Initiator::begin(&ticket, NOW).unwrap();
     assert!(broker.ticket(&token).is_ok());

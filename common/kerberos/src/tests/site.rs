@@ -1,4 +1,4 @@
-//! A broker with two versions of its key, and a KDC's part in making tickets for it.
+//! Fixture: a broker with two key versions, and a ticket issuer.
 
 use security::sasl::oauth::TokenError;
 use security::sasl::scram::Hash;
@@ -14,7 +14,7 @@ use crate::{Keytab, Replays, SECOND, Service, Ticket};
 pub(super) const NOW: i64 = 1_800_000_000 * SECOND + 5;
 pub(super) const MINUTE: i64 = 60 * SECOND;
 
-/// What a ticket says. Its key is 32 times the byte `key`.
+/// Contents of a test ticket. Its key is the byte `key` repeated 32 times.
 #[derive(Clone, Copy)]
 pub(super) struct Order {
     pub(super) client: &'static str,

@@ -5,7 +5,7 @@ fn properties(pairs: &[(&str, &str)]) -> Properties {
 }
 
 #[test]
-fn a_key_that_asks_for_protection_is_never_ignored() {
+fn security_settings_are_never_ignored() {
     let of = |pairs: &[(&str, &str)]| mode(&properties(pairs)).unwrap();
     assert_eq!(of(&[("ssl.keystore.type", "PEM")]), Mode::None);
     assert_eq!(of(&[(AUTHENTICATION, " Cluster")]), Mode::Cluster);
@@ -17,7 +17,7 @@ fn a_key_that_asks_for_protection_is_never_ignored() {
 }
 
 #[test]
-fn lists_are_read_and_a_wrong_one_is_named() {
+fn parses_lists_and_names_invalid_one() {
     let given = properties(&[(SUPER_USERS, "User:CN=a,O=b; User:vltava:operator")]);
     let settings = Settings::new(&given, "a:1, SSL://[::1]:2").unwrap();
     assert_eq!(settings.super_users, ["CN=a,O=b", "vltava:operator"].map(Principal::user));
@@ -29,7 +29,7 @@ fn lists_are_read_and_a_wrong_one_is_named() {
 }
 
 #[test]
-fn the_keys_of_https_replace_all_of_the_clients() {
+fn https_keys_replace_all_client_keys() {
     let mut given = properties(&[("ssl.a", "1"), ("ssl.b", "2"), ("sasl.c", "3")]);
     assert_eq!(tls(&given), properties(&[("ssl.a", "1"), ("ssl.b", "2")]));
     given.insert("listeners.https.ssl.a".to_owned(), "4".to_owned());

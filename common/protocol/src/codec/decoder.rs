@@ -4,27 +4,26 @@ use bytes::Bytes;
 
 use crate::{Records, Str, Uuid};
 
-/// Capacity that an array gets before its first element is read, at most. A longer array grows as its elements
-/// prove to be there, so that a false count cannot make the decoder allocate.
+/// Maximum initial array capacity, so that a forged count cannot force a large allocation.
 const ARRAY_FIRST_CAPACITY_BYTES: usize = 256 * 1024;
 
-/// Why bytes could not be decoded.
+/// Error decoding a value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
     /// The bytes end before the value does.
     #[error("{what} needs {needed} bytes but {remaining} remain")]
     NotEnough {
-        /// What was being read.
+        /// The value being read.
         what: &'static str,
         /// Bytes that are needed for it.
         needed: usize,
         /// Bytes that were left.
         remaining: usize,
     },
-    /// The bytes cannot be such a value.
+    /// The bytes are not a valid value.
     #[error("malformed {what}")]
     Malformed {
-        /// What was being read, and what is wrong with it.
+        /// Description of the problem.
         what: &'static str,
     },
     /// This message has no such version.
@@ -64,23 +63,23 @@ macro_rules! integers {
 }
 
 impl Decoder {
-    /// A decoder at the start of `bytes`.
+    /// Creates a decoder at the start of `bytes`.
     pub fn new(bytes: Bytes) -> Self {
         Self { bytes, position: 0 }
     }
 
-    /// Bytes not yet read.
+    /// Returns the number of unread bytes.
     #[inline]
     pub fn remaining(&self) -> usize {
         self.bytes.len() - self.position
     }
 
-    /// Bytes read so far.
+    /// Returns the number of bytes read.
     pub fn position(&self) -> usize {
         self.position
     }
 
-    /// The bytes not yet read, shared.
+    /// Returns the unread bytes without copying.
     pub fn rest(&self) -> Bytes {
         self.bytes.slice(self.position..)
     }
@@ -92,13 +91,13 @@ impl Decoder {
 
     integers!(i8: i8, u8: u8, i16: i16, u16: u16, i32: i32, u32: u32, i64: i64, f64: f64);
 
-    /// One byte; anything but 0 is true, as in Kafka.
+    /// Reads a boolean. Any non-zero byte is true, as in Kafka.
     #[inline]
     pub fn bool(&mut self) -> Result<bool> {
         Ok(self.u8()? != 0)
     }
 
-    /// 16 bytes.
+    /// Reads a 16-byte UUID.
     #[inline]
     pub fn uuid(&mut self) -> Result<Uuid> {
         match self.bytes[self.position..].first_chunk::<16>() {
@@ -110,7 +109,7 @@ impl Decoder {
         }
     }
 
-    /// An unsigned varint of at most 32 bits.
+    /// Reads an unsigned varint of at most 32 bits.
     #[inline]
     pub fn uvarint(&mut self) -> Result<u32> {
         let mut value = 0_u32;
@@ -128,7 +127,7 @@ impl Decoder {
         Err(DecodeError::Malformed { what: "varint: more than 32 bits" })
     }
 
-    /// An unsigned varint of at most 64 bits.
+    /// Reads an unsigned varint of at most 64 bits.
     pub fn uvarlong(&mut self) -> Result<u64> {
         let mut value = 0_u64;
         for shift in (0..70).step_by(7) {
@@ -145,19 +144,19 @@ impl Decoder {
         Err(DecodeError::Malformed { what: "varlong: more than 64 bits" })
     }
 
-    /// A zigzag varint.
+    /// Reads a zigzag varint.
     pub fn varint(&mut self) -> Result<i32> {
         let value = self.uvarint()?;
         Ok((value >> 1) as i32 ^ -((value & 1) as i32))
     }
 
-    /// A zigzag varlong.
+    /// Reads a zigzag varlong.
     pub fn varlong(&mut self) -> Result<i64> {
         let value = self.uvarlong()?;
         Ok((value >> 1) as i64 ^ -((value & 1) as i64))
     }
 
-    /// The next `len` bytes, shared.
+    /// Reads `len` bytes without copying.
     #[inline]
     pub fn take(&mut self, what: &'static str, len: usize) -> Result<Bytes> {
         if len > self.remaining() {
@@ -168,7 +167,7 @@ impl Decoder {
         Ok(self.bytes.slice(start..self.position))
     }
 
-    /// A length or count: `None` is null. `compact` is the form of flexible versions.
+    /// Reads a length or count, or `None` for null. Flexible versions use the `compact` form.
     #[inline]
     fn len_i32(&mut self, what: &'static str, compact: bool) -> Result<Option<usize>> {
         if compact {
@@ -180,7 +179,7 @@ impl Decoder {
         }
     }
 
-    /// A string that may be null.
+    /// Reads a nullable string.
     #[inline]
     pub fn nullable_str(&mut self, compact: bool) -> Result<Option<Str>> {
         let len = if compact {
@@ -202,14 +201,14 @@ impl Decoder {
         }
     }
 
-    /// A string.
+    /// Reads a string.
     #[inline]
     pub fn str(&mut self, compact: bool) -> Result<Str> {
         self.nullable_str(compact)?
             .ok_or(DecodeError::Malformed { what: "string: null is not allowed" })
     }
 
-    /// Bytes that may be null.
+    /// Reads nullable bytes.
     #[inline]
     pub fn nullable_bytes(&mut self, compact: bool) -> Result<Option<Bytes>> {
         match self.len_i32("bytes length", compact)? {
@@ -218,24 +217,24 @@ impl Decoder {
         }
     }
 
-    /// Bytes.
+    /// Reads length-prefixed bytes.
     #[inline]
     pub fn bytes(&mut self, compact: bool) -> Result<Bytes> {
         self.nullable_bytes(compact)?
             .ok_or(DecodeError::Malformed { what: "bytes: null is not allowed" })
     }
 
-    /// Records of a response, that may be null.
+    /// Reads a nullable records field.
     pub fn nullable_records(&mut self, compact: bool) -> Result<Records> {
         Ok(self.nullable_bytes(compact)?.into())
     }
 
-    /// Records of a response.
+    /// Reads a records field.
     pub fn records(&mut self, compact: bool) -> Result<Records> {
         Ok(Records::Bytes(self.bytes(compact)?))
     }
 
-    /// An array that may be null, of elements that take at least `element_min_bytes` each on the wire.
+    /// Reads a nullable array whose elements each occupy at least `element_min_bytes`.
     #[inline]
     pub fn nullable_array<T>(
         &mut self,
@@ -256,7 +255,7 @@ impl Decoder {
         Ok(Some(array))
     }
 
-    /// An array; see [`Decoder::nullable_array`].
+    /// Reads an array. See [`Decoder::nullable_array`].
     #[inline]
     pub fn array<T>(
         &mut self,
@@ -268,8 +267,8 @@ impl Decoder {
             .ok_or(DecodeError::Malformed { what: "array: null is not allowed" })
     }
 
-    /// The tagged fields that end a flexible struct (KIP-482). `known` reads the field with the given tag from a
-    /// decoder over that field's bytes; fields that it does not know are skipped.
+    /// Reads the tagged fields of a flexible struct (KIP-482). `known` receives each tag and a
+    /// decoder over its bytes. Unknown fields are skipped.
     #[inline]
     pub fn tagged_fields(
         &mut self,
@@ -284,7 +283,7 @@ impl Decoder {
         Ok(())
     }
 
-    /// Reads over the tagged fields of a struct that knows none.
+    /// Skips all tagged fields.
     #[inline]
     pub fn skip_tagged_fields(&mut self) -> Result<()> {
         for _ in 0..self.uvarint()? {
@@ -305,7 +304,7 @@ mod tests {
     use crate::Encoder;
 
     #[test]
-    fn varints_round_trip_at_their_borders() {
+    fn varints_round_trip_at_boundaries() {
         let mut e = Encoder::new();
         let longs = [0, -1, 1, 63, -64, 64, i64::from(i32::MAX), i64::MAX, i64::MIN];
         let ints = [0, -1, 1, 63, -64, 64, i32::MAX, i32::MIN];
@@ -336,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn a_count_beyond_the_bytes_is_refused_before_allocation() {
+    fn rejects_oversized_count_before_allocating() {
         let mut d = Decoder::new(Bytes::from_static(b"\x7f\xff\xff\xff\x00\x00"));
         let array = d.array(false, 1, Decoder::i8);
         assert_eq!(

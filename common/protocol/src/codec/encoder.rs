@@ -4,13 +4,13 @@ use bytes::{BufMut, Bytes, BytesMut};
 
 use crate::{Records, Segment, Str, Uuid};
 
-/// Bytes fields and records from this length on become a segment of their own instead of being copied.
+/// Minimum size at which bytes and records become a separate segment instead of being copied.
 pub const ZERO_COPY_FROM_BYTES: usize = 4096;
 
-/// First capacity of an encoder's buffer; most messages fit.
+/// Initial buffer capacity, enough for most messages.
 const FIRST_CAPACITY_BYTES: usize = 512;
 
-/// Why a value could not be encoded.
+/// Error encoding a value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EncodeError {
     /// This message has no such version.
@@ -21,7 +21,7 @@ pub enum EncodeError {
         /// The version asked for.
         version: i16,
     },
-    /// The field is set, but this version of the message has no place for it.
+    /// The field is set but not supported in this version.
     #[error("version {version} of {message} cannot carry {field}")]
     UnsupportedField {
         /// Kafka's name of the struct.
@@ -41,13 +41,13 @@ pub enum EncodeError {
         /// The version asked for.
         version: i16,
     },
-    /// A part is in a file, and one piece of memory was asked for.
+    /// A contiguous buffer was requested, but a segment is in a file.
     #[error("a message with a part in a file cannot be made one piece of memory")]
     File,
-    /// Longer than the protocol's length fields can say.
+    /// A value exceeds the range of its length field.
     #[error("{what} of {len} bytes or elements is too long for the protocol")]
     TooLong {
-        /// What is too long.
+        /// The oversized value.
         what: &'static str,
         /// Its length.
         len: usize,
@@ -63,7 +63,7 @@ pub struct Encoder {
     head: Option<BytesMut>,
     done: Vec<Segment>,
     buffer: BytesMut,
-    /// Nesting depth of tagged fields: their size stands before them, so they must stay in one buffer.
+    /// Nesting depth of tagged fields, which must stay in one buffer for their size prefix.
     tagged_depth: u32,
 }
 
@@ -78,37 +78,37 @@ macro_rules! integers {
 }
 
 impl Encoder {
-    /// An empty encoder.
+    /// Creates an empty encoder.
     pub fn new() -> Self {
         Self::with_capacity(FIRST_CAPACITY_BYTES)
     }
 
-    /// An empty encoder whose buffer holds `bytes` before it grows.
+    /// Creates an empty encoder with a capacity of `bytes`.
     pub fn with_capacity(bytes: usize) -> Self {
         Self { buffer: BytesMut::with_capacity(bytes), ..Self::default() }
     }
 
     integers!(i8: i8, i16: i16, u16: u16, i32: i32, u32: u32, i64: i64, f64: f64);
 
-    /// One byte.
+    /// Writes a boolean as one byte.
     #[inline]
     pub fn bool(&mut self, value: bool) {
         self.i8(i8::from(value));
     }
 
-    /// 16 bytes.
+    /// Writes a 16-byte UUID.
     #[inline]
     pub fn uuid(&mut self, value: Uuid) {
         self.buffer.extend_from_slice(&value.0);
     }
 
-    /// An unsigned varint.
+    /// Writes an unsigned varint.
     #[inline]
     pub fn uvarint(&mut self, value: u32) {
         self.uvarlong(u64::from(value));
     }
 
-    /// An unsigned varlong.
+    /// Writes an unsigned varlong.
     #[inline]
     pub fn uvarlong(&mut self, mut value: u64) {
         while value >= 0x80 {
@@ -118,22 +118,22 @@ impl Encoder {
         self.buffer.put_u8(value as u8);
     }
 
-    /// A zigzag varint.
+    /// Writes a zigzag varint.
     pub fn varint(&mut self, value: i32) {
         self.uvarint((value << 1) as u32 ^ (value >> 31) as u32);
     }
 
-    /// A zigzag varlong.
+    /// Writes a zigzag varlong.
     pub fn varlong(&mut self, value: i64) {
         self.uvarlong((value << 1) as u64 ^ (value >> 63) as u64);
     }
 
-    /// Bytes as they are, without a length.
+    /// Writes bytes without a length prefix.
     pub fn raw(&mut self, bytes: &[u8]) {
         self.buffer.extend_from_slice(bytes);
     }
 
-    /// A 32-bit length or count; the compact form is one more, as a varint.
+    /// Writes a 32-bit length or count. The compact form is a varint of the value plus one.
     #[inline]
     fn len_i32(&mut self, what: &'static str, len: usize, compact: bool) -> Result<()> {
         let Ok(short) = i32::try_from(len) else { return Err(EncodeError::TooLong { what, len }) };
@@ -145,19 +145,19 @@ impl Encoder {
         Ok(())
     }
 
-    /// A null array, or null bytes.
+    /// Writes a null array or null bytes.
     #[inline]
     pub fn null_array(&mut self, compact: bool) {
         if compact { self.uvarint(0) } else { self.i32(-1) }
     }
 
-    /// The count that stands before an array's elements.
+    /// Writes an array's element count.
     #[inline]
     pub fn array_len(&mut self, len: usize, compact: bool) -> Result<()> {
         self.len_i32("array", len, compact)
     }
 
-    /// A string.
+    /// Writes a string.
     #[inline]
     pub fn str(&mut self, text: &str, compact: bool) -> Result<()> {
         let Ok(len) = i16::try_from(text.len()) else {
@@ -172,7 +172,7 @@ impl Encoder {
         Ok(())
     }
 
-    /// A string that may be null.
+    /// Writes a nullable string.
     #[inline]
     pub fn nullable_str(&mut self, text: Option<&Str>, compact: bool) -> Result<()> {
         match text {
@@ -183,14 +183,14 @@ impl Encoder {
         Ok(())
     }
 
-    /// Bytes.
+    /// Writes length-prefixed bytes.
     pub fn bytes(&mut self, bytes: &Bytes, compact: bool) -> Result<()> {
         self.len_i32("bytes", bytes.len(), compact)?;
         self.shared(bytes);
         Ok(())
     }
 
-    /// Bytes that may be null.
+    /// Writes nullable bytes.
     pub fn nullable_bytes(&mut self, bytes: Option<&Bytes>, compact: bool) -> Result<()> {
         match bytes {
             Some(bytes) => self.bytes(bytes, compact)?,
@@ -199,7 +199,7 @@ impl Encoder {
         Ok(())
     }
 
-    /// Records of a response, that may be null.
+    /// Writes a nullable records field.
     pub fn nullable_records(&mut self, records: &Records, compact: bool) -> Result<()> {
         match records {
             Records::Null => self.null_array(compact),
@@ -220,7 +220,7 @@ impl Encoder {
         Ok(())
     }
 
-    /// Content that is copied when small and shared when large.
+    /// Copies small content and shares large content.
     fn shared(&mut self, bytes: &Bytes) {
         if bytes.len() < ZERO_COPY_FROM_BYTES || self.tagged_depth > 0 {
             self.buffer.extend_from_slice(bytes);
@@ -238,7 +238,7 @@ impl Encoder {
         }
     }
 
-    /// One tagged field: its tag, its size, and what `value` writes (no file segments).
+    /// Writes a tag, a size and the output of `value`, which must have no file segments.
     pub fn tagged_field(
         &mut self,
         tag: u32,
@@ -250,7 +250,7 @@ impl Encoder {
         let result = value(self);
         self.tagged_depth -= 1;
         result?;
-        // The size stands before the value and its own width depends on it: write it behind, then rotate.
+        // The size prefix has variable width, so append it and rotate it to the front.
         let end = self.buffer.len();
         let size = end - start;
         let Ok(size) = u32::try_from(size) else {
@@ -262,19 +262,19 @@ impl Encoder {
         Ok(())
     }
 
-    /// Bytes written so far.
+    /// Returns the number of bytes written.
     pub fn len(&self) -> usize {
         self.head.as_ref().map_or(0, BytesMut::len)
             + self.done.iter().map(Segment::len).sum::<usize>()
             + self.buffer.len()
     }
 
-    /// Whether nothing was written.
+    /// Returns whether nothing was written.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The encoded message.
+    /// Returns the encoded segments.
     pub fn finish(mut self) -> Vec<Segment> {
         self.close_buffer();
         let mut segments = Vec::with_capacity(1 + self.done.len());
@@ -283,7 +283,7 @@ impl Encoder {
         segments
     }
 
-    /// The encoded message with its length, 4 bytes for which were written first (by `i32`).
+    /// Fills in the frame length, reserved by an initial `i32`, and returns the segments.
     pub(crate) fn finish_frame(mut self) -> Result<Vec<Segment>> {
         let len = self.len() - size_of::<i32>();
         let Ok(short) = i32::try_from(len) else {
@@ -294,7 +294,7 @@ impl Encoder {
         Ok(self.finish())
     }
 
-    /// The encoded message as one piece.
+    /// Returns the encoded message as one buffer.
     ///
     /// # Errors
     /// When a file segment was written: only responses that carry [`Records::Segments`] have one.
@@ -303,7 +303,7 @@ impl Encoder {
     }
 }
 
-/// One piece out of segments in memory.
+/// Concatenates in-memory segments.
 pub(crate) fn join(mut segments: Vec<Segment>) -> Result<Bytes> {
     if segments.len() == 1
         && let Some(Segment::Bytes(bytes)) = segments.pop_if(|s| matches!(s, Segment::Bytes(_)))

@@ -1,4 +1,4 @@
-//! What an encoded message consists of: bytes in memory and regions of files.
+//! Segments of an encoded message: in-memory bytes and file regions.
 
 use std::fs::File;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ pub enum Segment {
 }
 
 impl Segment {
-    /// Length in bytes.
+    /// Returns the length in bytes.
     pub fn len(&self) -> usize {
         match self {
             Self::Bytes(bytes) => bytes.len(),
@@ -23,7 +23,7 @@ impl Segment {
         }
     }
 
-    /// Whether there is nothing in it.
+    /// Returns whether the segment is empty.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
@@ -39,8 +39,8 @@ impl PartialEq for Segment {
     }
 }
 
-/// A region of an open file. Whoever makes one guarantees that the region exists and does not change until it is
-/// sent (a log segment is append-only and stays open while it is referred to).
+/// A region of an open file. The creator guarantees that it exists and stays unchanged until sent.
+/// Log segments qualify: they are append-only and stay open while referenced.
 #[derive(Debug, Clone)]
 pub struct FileSlice {
     /// The open file.
@@ -60,20 +60,20 @@ impl PartialEq for FileSlice {
     }
 }
 
-/// A `records` field of a response: record batches that are passed on without being looked at.
+/// The `records` field of a response, holding opaque record batches.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub enum Records {
     /// Kafka's null.
     #[default]
     Null,
-    /// Batches in memory; what a decoder makes.
+    /// Batches in memory, as produced by a decoder.
     Bytes(Bytes),
     /// Batches in memory and in files, in order.
     Segments(Vec<Segment>),
 }
 
 impl Records {
-    /// Length in bytes; 0 for null.
+    /// Returns the length in bytes, or 0 for null.
     pub fn len(&self) -> usize {
         match self {
             Self::Null => 0,
@@ -82,12 +82,12 @@ impl Records {
         }
     }
 
-    /// Whether there are no bytes.
+    /// Returns whether there are no bytes.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The batches, when they are in memory as one piece (always so after decoding); `None` for null and segments.
+    /// Returns the batches if they are one buffer, as after decoding. `None` for null and segments.
     pub fn as_bytes(&self) -> Option<&Bytes> {
         match self {
             Self::Bytes(bytes) => Some(bytes),

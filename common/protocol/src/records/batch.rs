@@ -12,10 +12,10 @@ pub struct Batch {
 }
 
 impl Batch {
-    /// Takes the first batch of `bytes`; what follows it is ignored. The CRC is not looked at.
+    /// Parses the first batch of `bytes` and ignores the rest. Does not verify the CRC.
     ///
     /// # Errors
-    /// As [`BatchHeader::parse`]; [`RecordsError::NotEnough`] when the batch is cut off.
+    /// As [`BatchHeader::parse`], or [`RecordsError::NotEnough`] if the batch is truncated.
     pub fn parse(bytes: &Bytes) -> Result<Self, RecordsError> {
         let header = BatchHeader::parse(bytes)?;
         if bytes.len() < header.size() {
@@ -24,12 +24,12 @@ impl Batch {
         Ok(Self { bytes: bytes.slice(..header.size()), header })
     }
 
-    /// The header.
+    /// Returns the header.
     pub fn header(&self) -> &BatchHeader {
         &self.header
     }
 
-    /// The whole batch, header included.
+    /// Returns the encoded batch, including the header.
     pub fn bytes(&self) -> &Bytes {
         &self.bytes
     }
@@ -46,7 +46,7 @@ impl Batch {
         Err(RecordsError::Crc { stored: self.header.crc, computed })
     }
 
-    /// A copy whose header says that this is the newest timestamp of its records.
+    /// Returns a copy with the header's maximum timestamp set to `timestamp`.
     #[must_use]
     pub fn with_max_timestamp(&self, timestamp: i64) -> Self {
         let mut bytes = BytesMut::from(&self.bytes[..]);
@@ -57,8 +57,8 @@ impl Batch {
         Self { bytes: bytes.freeze(), header }
     }
 
-    /// The records in order, decompressed to at most [`MAX_DECOMPRESSED_BYTES`]; keys and values are slices
-    /// of one shared buffer.
+    /// Iterates over the records, decompressing at most [`MAX_DECOMPRESSED_BYTES`]. Keys and values
+    /// share one buffer.
     ///
     /// # Errors
     /// When the data cannot be decompressed; the iterator itself reports malformed records.
@@ -66,14 +66,14 @@ impl Batch {
         self.records_within(MAX_DECOMPRESSED_BYTES)
     }
 
-    /// As [`Batch::records`] with a limit of the caller's, in bytes.
+    /// Like [`Batch::records`], with a custom limit in bytes.
     pub fn records_within(&self, limit: usize) -> Result<RecordIter, RecordsError> {
         let body = record_body(&self.header, &self.bytes, limit)?;
         Ok(RecordIter::new(&self.header, body))
     }
 }
 
-/// Splits concatenated batches; a batch that is cut off at the end (as a fetch may return) ends the iteration.
+/// Iterates over concatenated batches. Stops at a trailing partial batch, which a fetch may return.
 pub fn batches(bytes: Bytes) -> Batches {
     Batches { rest: bytes }
 }

@@ -8,16 +8,15 @@ use super::{
 };
 use crate::Str;
 
-/// Most bytes that a record's own fields take beside its key, value and headers: length, attributes,
-/// timestamp, offset, three counts.
+/// Maximum size of a record's length, attributes, timestamp, offset and three counts.
 const RECORD_OVERHEAD: usize = 5 + 1 + 10 + 5 + 5 + 5 + 5;
 
-/// Builds one batch. Offsets count up from the base offset, one a record.
+/// Builder of a record batch with consecutive offsets.
 #[derive(Debug, Clone)]
 pub struct BatchBuilder {
     compression: Compression,
     level: Option<i32>,
-    /// Room for the header, then the records, not compressed.
+    /// Space for the header, followed by the uncompressed records.
     buf: Vec<u8>,
     base_offset: i64,
     base_timestamp: i64,
@@ -31,7 +30,7 @@ pub struct BatchBuilder {
 }
 
 impl BatchBuilder {
-    /// An empty batch with base offset 0 and no producer.
+    /// Creates an empty batch with base offset 0 and no producer.
     pub fn new(compression: Compression) -> Self {
         Self {
             compression,
@@ -49,7 +48,7 @@ impl BatchBuilder {
         }
     }
 
-    /// Adds a record and returns its index in the batch. `timestamp`: milliseconds since 1970.
+    /// Adds a record and returns its index. `timestamp` is in milliseconds since the Unix epoch.
     ///
     /// # Errors
     /// [`RecordsError::Unwritable`] when a part is longer than 2^31 - 1 bytes.
@@ -86,22 +85,22 @@ impl BatchBuilder {
         Ok(index)
     }
 
-    /// Bytes so far, header included, before compression.
+    /// Returns the uncompressed size, including the header.
     pub fn len(&self) -> usize {
         self.buf.len()
     }
 
-    /// Whether no record has been added.
+    /// Returns whether no record has been added.
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }
 
-    /// Records so far.
+    /// Returns the number of records.
     pub fn count(&self) -> i32 {
         self.count
     }
 
-    /// Most bytes that a record adds to a batch.
+    /// Returns an upper bound of the bytes that a record adds to a batch.
     pub fn record_bound(
         key: Option<&[u8]>,
         value: Option<&[u8]>,
@@ -112,7 +111,7 @@ impl BatchBuilder {
         RECORD_OVERHEAD + parts + headers.sum::<usize>()
     }
 
-    /// Compresses harder or faster: 1 to 9 for gzip, -131072 to 22 for Zstandard; the other codecs have one level.
+    /// Sets the level: 1 to 9 for gzip, -131072 to 22 for Zstandard. Other codecs ignore it.
     pub fn set_compression_level(&mut self, level: Option<i32>) {
         self.level = level;
     }
@@ -122,12 +121,12 @@ impl BatchBuilder {
         (self.producer_id, self.producer_epoch, self.base_sequence) = (id, epoch, base_sequence);
     }
 
-    /// Sets the offset of the first record (a broker sets it anew on produce).
+    /// Sets the base offset, which a broker overwrites on produce.
     pub fn set_base_offset(&mut self, base_offset: i64) {
         self.base_offset = base_offset;
     }
 
-    /// Sets the leader epoch (a broker sets it anew on produce).
+    /// Sets the leader epoch, which a broker overwrites on produce.
     pub fn set_partition_leader_epoch(&mut self, epoch: i32) {
         self.leader_epoch = epoch;
     }
@@ -137,7 +136,7 @@ impl BatchBuilder {
         self.set_attribute(TRANSACTIONAL, transactional);
     }
 
-    /// Marks the batch as one of control records.
+    /// Marks the batch as a control batch.
     pub fn set_control(&mut self, control: bool) {
         self.set_attribute(CONTROL, control);
     }
@@ -146,7 +145,7 @@ impl BatchBuilder {
         self.attributes = if on { self.attributes | bit } else { self.attributes & !bit };
     }
 
-    /// The finished batch.
+    /// Encodes the batch.
     ///
     /// # Errors
     /// [`RecordsError::Decompress`] when the codec fails, [`RecordsError::Unwritable`] past 2 GiB.

@@ -1,6 +1,6 @@
-//! Batches as compaction sees and leaves them: fewer records, with the offsets and sequence numbers that they had.
+//! Batch filtering for compaction, which preserves offsets and sequence numbers.
 //!
-//! Source: Kafka's `MemoryRecords.filterTo`; KIP-534 (when tombstones may go is written into the batch).
+//! Source: Kafka's `MemoryRecords.filterTo` and KIP-534 (delete horizon).
 
 use bytes::Bytes;
 
@@ -11,7 +11,7 @@ use super::{
     NO_PRODUCER_ID, NO_SEQUENCE, NO_TIMESTAMP, RecordsError, TimestampType, crc_of, record_body,
 };
 
-/// A record as compaction looks at it; nothing is copied.
+/// A borrowed view of a record for compaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct KeyedRecord<'a> {
     pub offset: i64,
@@ -25,14 +25,14 @@ pub struct KeyedRecord<'a> {
     tail: &'a [u8],
 }
 
-/// What is left of a batch.
+/// Result of filtering a batch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Retained {
-    /// All records: the batch can stay as it is.
+    /// All records are retained and the batch is unchanged.
     All,
-    /// Some of them, in a batch of the same offsets.
+    /// A rewritten batch with the same offset range.
     Some(Bytes),
-    /// None.
+    /// No record is retained.
     None,
 }
 
@@ -46,11 +46,11 @@ impl Batch {
         visit_body(self.header(), &body, visit)
     }
 
-    /// The batch with those records only that `keep` takes. `horizon_ms`: from when on its tombstones may go, which is noted in a batch
-    /// that keeps some and does not say it yet.
+    /// Retains the records that `keep` accepts. Sets the delete horizon to `horizon_ms` if
+    /// tombstones remain and the batch has none.
     ///
     /// # Errors
-    /// As [`Batch::visit_keys`], and when what is left cannot be compressed.
+    /// As [`Batch::visit_keys`], or if compression fails.
     pub fn retain(
         &self,
         mut keep: impl FnMut(KeyedRecord<'_>) -> bool,
@@ -75,7 +75,7 @@ impl Batch {
         }
     }
 
-    /// All of it, with a note from when on it may go: a transaction's marker, once nothing is left of the transaction.
+    /// Returns a copy with a delete horizon, for a marker whose transaction has no records left.
     ///
     /// # Errors
     /// As [`Batch::retain`].
@@ -86,13 +86,15 @@ impl Batch {
         with_records(header, &body, &all, Some(horizon_ms))
     }
 
-    /// Its header alone: it says that its offsets are taken, which sequence numbers its producer has used, and how new its records were.
+    /// Returns an empty batch that preserves the offset range, producer sequences and maximum
+    /// timestamp.
     #[must_use]
     pub fn emptied(&self) -> Bytes {
         without_records(*self.header())
     }
 
-    /// As [`Batch::emptied`], but of no producer and in no transaction: it says that its offsets are taken, and under which leader epoch.
+    /// Like [`Batch::emptied`], but drops the producer and transaction. Preserves offsets and
+    /// leader epoch.
     #[must_use]
     pub fn offsets_alone(&self) -> Bytes {
         without_records(BatchHeader {
@@ -107,9 +109,9 @@ impl Batch {
 
 fn without_records(header: BatchHeader) -> Bytes {
     let header = BatchHeader {
-        // There is nothing compressed.
+        // An empty batch is not compressed.
         attributes: header.attributes & !(CODEC_MASK | DELETE_HORIZON),
-        // As in Kafka: by it a segment has an age that begins with such a batch, or has nothing else.
+        // As in Kafka, this gives an age to a segment that starts with an empty batch.
         base_timestamp: header.max_timestamp,
         record_count: 0,
         ..header
@@ -133,14 +135,14 @@ fn visit_body(
     Ok(())
 }
 
-/// A batch of the records with these indexes.
+/// Builds a batch from the records with these indexes.
 fn with_records(
     header: &BatchHeader,
     body: &[u8],
     kept: &[usize],
     horizon: Option<i64>,
 ) -> Result<Bytes, RecordsError> {
-    // Timestamps count from where the horizon is written.
+    // The delete horizon is stored in the base timestamp, so deltas are relative to it.
     let base_timestamp = horizon.unwrap_or(header.base_timestamp);
     let (mut records, mut newest, mut index) = (Vec::new(), NO_TIMESTAMP, 0);
     let mut next = kept.iter().peekable();
@@ -181,7 +183,7 @@ fn finish(mut header: BatchHeader, mut out: Vec<u8>) -> Bytes {
     Bytes::from(out)
 }
 
-/// The record that begins at a byte of the body, and where it ends.
+/// Parses the record at byte `at` and returns it with its end position.
 fn keyed<'a>(header: &BatchHeader, body: &'a [u8], at: usize) -> Option<(KeyedRecord<'a>, usize)> {
     let mut outer = Cursor::new(body, at);
     let length = outer.length()?;
@@ -250,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_kept_stays_as_it_was() {
+    fn retained_records_are_unchanged() {
         for codec in [Compression::None, Compression::Zstd, Compression::Gzip] {
             let batch = batch(codec, &[("a", Some("1")), ("b", Some("2")), ("a", Some("3"))]);
             assert_eq!(batch.retain(|_| true, 9_000).unwrap(), Retained::All);
@@ -270,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_says_once_when_its_tombstones_may_go() {
+    fn delete_horizon_is_set_once() {
         let first = batch(Compression::None, &[("a", None), ("b", Some("2"))]);
         let Retained::Some(stamped) = first.retain(|_| true, 9_000).unwrap() else {
             panic!("it gets a horizon")
@@ -283,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn a_marker_says_when_it_may_go() {
+    fn sets_delete_horizon_on_marker() {
         let marker = TransactionMarker { coordinator_epoch: 3, is_commit: true };
         let batch = Batch::parse(&marker.batch(7, 1, 1_000).unwrap()).unwrap();
         let stamped = Batch::parse(&batch.with_horizon(9_000).unwrap()).unwrap();

@@ -11,12 +11,12 @@ const ZSTD_LEVEL: i32 = 3;
 /// The codec of a batch's records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub enum Compression {
-    /// As they are.
+    /// No compression.
     #[default]
     None,
     /// RFC 1952.
     Gzip,
-    /// Snappy: written in the framing of Java's snappy (xerial), read in that or raw.
+    /// Snappy. Written with xerial framing, and read with or without it.
     Snappy,
     /// LZ4 frames with independent blocks.
     Lz4,
@@ -25,7 +25,7 @@ pub enum Compression {
 }
 
 impl Compression {
-    /// From bits 0 to 2 of a batch's attributes.
+    /// Parses bits 0 to 2 of a batch's attributes.
     ///
     /// # Errors
     /// [`RecordsError::UnknownCompression`] for codes past 4.
@@ -40,7 +40,7 @@ impl Compression {
         }
     }
 
-    /// Bits 0 to 2 of a batch's attributes.
+    /// Returns the value for bits 0 to 2 of a batch's attributes.
     pub fn code(self) -> i16 {
         match self {
             Self::None => 0,
@@ -51,7 +51,8 @@ impl Compression {
         }
     }
 
-    /// The name in `compression.type`: `none` (`uncompressed` on a topic), `gzip`, `snappy`, `lz4`, `zstd`.
+    /// Returns the `compression.type` name: `none` (`uncompressed` on a topic), `gzip`, `snappy`,
+    /// `lz4` or `zstd`.
     pub fn name(self) -> &'static str {
         match self {
             Self::None => "none",
@@ -62,7 +63,7 @@ impl Compression {
         }
     }
 
-    /// From a `compression.type`; `producer` and unknown names give `None`.
+    /// Parses a `compression.type`. Returns `None` for `producer` and unknown names.
     pub fn from_name(name: &str) -> Option<Self> {
         match name {
             "none" | "uncompressed" => Some(Self::None),
@@ -74,7 +75,8 @@ impl Compression {
         }
     }
 
-    /// Appends `data`, compressed, to `out`. Gzip and Zstandard take a level of their own (1 to 9, -131072 to 22).
+    /// Compresses `data` into `out`. The level applies to gzip (1 to 9) and Zstandard (-131072 to
+    /// 22).
     pub(super) fn compress(
         self,
         data: &[u8],
@@ -109,7 +111,7 @@ impl Compression {
         Ok(())
     }
 
-    /// Decompresses to at most `limit` bytes; uncompressed data comes back as it is, without a copy.
+    /// Decompresses to at most `limit` bytes. Uncompressed data is returned without a copy.
     ///
     /// # Errors
     /// [`RecordsError::Decompress`] for broken data, [`RecordsError::TooLarge`] past the limit.
@@ -134,10 +136,11 @@ impl Compression {
         }
     }
 
-    /// Another crate of the binary turns on zstd's decoders for the formats before 0.8. They must not get a producer's bytes.
+    /// Rejects pre-0.8 zstd frames. Another crate enables the legacy decoders, which must not see
+    /// untrusted input.
     fn check_zstd_frames(self, mut data: &[u8]) -> Result<(), RecordsError> {
         while !data.is_empty() {
-            // The magic numbers of a frame, and of one that is skipped (RFC 8878).
+            // Magic numbers of regular and skippable frames (RFC 8878).
             if !matches!(data, [0x28, 0xB5, 0x2F, 0xFD, ..] | [0x50..=0x5F, 0x2A, 0x4D, 0x18, ..]) {
                 return Err(self.failed(&"unknown kind of frame"));
             }
@@ -174,7 +177,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn zstd_takes_several_frames_but_none_of_an_old_format() {
+    fn zstd_accepts_multiple_frames_and_rejects_legacy_formats() {
         let frame = zstd::bulk::compress(b"ab", ZSTD_LEVEL).unwrap();
         let skipped = [0x50, 0x2A, 0x4D, 0x18, 1, 0, 0, 0, 9];
         let of_version_7 = [0x27, 0xB5, 0x2F, 0xFD, 0, 0, 0xC0, 0, 0];

@@ -2,7 +2,7 @@ use thiserror::Error;
 
 use super::Compression;
 
-/// Why bytes are not a record batch, or its records not records.
+/// Error reading or writing a record batch.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum RecordsError {
     /// The bytes end before the batch does.
@@ -10,21 +10,21 @@ pub enum RecordsError {
     NotEnough {
         /// Bytes that the batch needs.
         needed: usize,
-        /// Bytes that are there.
+        /// Bytes available.
         have: usize,
     },
     /// `magic` is not 2.
     #[error("record format version (magic) {0} is not supported, only 2 is")]
     Magic(i8),
-    /// The header contradicts itself.
+    /// The header is inconsistent.
     #[error("malformed batch header: {0}")]
     Header(&'static str),
     /// The stored CRC-32C is not the computed one.
     #[error("CRC-32C {computed:#010x} of the batch is not the stored {stored:#010x}")]
     Crc {
-        /// From the header.
+        /// CRC in the header.
         stored: u32,
-        /// Of the bytes.
+        /// CRC computed from the data.
         computed: u32,
     },
     /// Bits 0 to 2 of the attributes name no codec.
@@ -35,7 +35,7 @@ pub enum RecordsError {
     Decompress {
         /// The codec.
         codec: Compression,
-        /// What its decoder says.
+        /// The decoder's error message.
         reason: String,
     },
     /// The batch decompresses to more than is allowed.
@@ -44,15 +44,15 @@ pub enum RecordsError {
         /// The limit in bytes.
         limit: usize,
     },
-    /// A record contradicts itself or the header.
+    /// A record is malformed or inconsistent with the header.
     #[error("malformed record {index}: {reason}")]
     Record {
         /// Index in the batch, from 0.
         index: i32,
-        /// What is wrong.
+        /// Description of the problem.
         reason: &'static str,
     },
-    /// A key, value or header longer than the format can say.
+    /// A key, value or header is too long for the format.
     #[error("a record of more than 2 GiB cannot be written")]
     Unwritable,
 }

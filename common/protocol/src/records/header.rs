@@ -2,7 +2,7 @@ use super::{Compression, NO_PRODUCER_ID, RecordsError};
 
 /// Bytes of a batch header, up to the first record.
 pub const BATCH_OVERHEAD: usize = 61;
-/// Bytes before those that `batch_length` counts: the base offset and the length itself.
+/// Size of the base offset and length fields, which `batch_length` excludes.
 pub const LENGTH_PREFIX: usize = 12;
 
 const EPOCH_AT: usize = 12;
@@ -23,7 +23,7 @@ pub(super) const TRANSACTIONAL: i16 = 1 << 4;
 pub(super) const CONTROL: i16 = 1 << 5;
 pub(super) const DELETE_HORIZON: i16 = 1 << 6;
 
-/// Who set a batch's timestamps (`message.timestamp.type`).
+/// Source of a batch's timestamps (`message.timestamp.type`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum TimestampType {
     /// The producer, record by record.
@@ -54,7 +54,7 @@ pub struct BatchHeader {
     pub max_timestamp: i64,
     /// Idempotent producer, or -1.
     pub producer_id: i64,
-    /// Its epoch, or -1.
+    /// Producer epoch, or -1.
     pub producer_epoch: i16,
     /// Sequence number of the first record, or -1.
     pub base_sequence: i32,
@@ -66,8 +66,8 @@ impl BatchHeader {
     /// Parses and checks the header at the start of `buf`; the records need not be there.
     ///
     /// # Errors
-    /// [`RecordsError::NotEnough`] under 61 bytes, [`RecordsError::Magic`], [`RecordsError::Header`] when
-    /// fields contradict each other.
+    /// [`RecordsError::NotEnough`] under 61 bytes, [`RecordsError::Magic`],
+    /// [`RecordsError::Header`] when fields contradict each other.
     pub fn parse(buf: &[u8]) -> Result<Self, RecordsError> {
         if let Some(magic) = buf.get(MAGIC_AT).map(|b| *b as i8).filter(|m| *m != 2) {
             return Err(RecordsError::Magic(magic));
@@ -126,22 +126,22 @@ impl BatchHeader {
         out[COUNT_AT..BATCH_OVERHEAD].copy_from_slice(&self.record_count.to_be_bytes());
     }
 
-    /// Bytes of the whole batch, header included.
+    /// Returns the batch size in bytes, including the header.
     pub fn size(&self) -> usize {
         LENGTH_PREFIX + self.batch_length as usize
     }
 
-    /// Offset of the last record.
+    /// Returns the offset of the last record.
     pub fn last_offset(&self) -> i64 {
         self.base_offset + i64::from(self.last_offset_delta)
     }
 
-    /// Offset after the last record.
+    /// Returns the offset after the last record.
     pub fn next_offset(&self) -> i64 {
         self.last_offset() + 1
     }
 
-    /// Sequence number of the last record; sequences wrap from 2^31 - 1 to 0. -1 without a producer.
+    /// Returns the last sequence number, which wraps from 2^31 - 1 to 0, or -1 without a producer.
     pub fn last_sequence(&self) -> i32 {
         if self.base_sequence < 0 {
             return self.base_sequence;
@@ -150,7 +150,7 @@ impl BatchHeader {
         (sum % (i64::from(i32::MAX) + 1)) as i32
     }
 
-    /// The codec of the records.
+    /// Returns the compression codec.
     ///
     /// # Errors
     /// [`RecordsError::UnknownCompression`] for codes 5 to 7.
@@ -158,7 +158,7 @@ impl BatchHeader {
         Compression::from_code(self.attributes & CODEC_MASK)
     }
 
-    /// Who set the timestamps.
+    /// Returns the timestamp type.
     pub fn timestamp_type(&self) -> TimestampType {
         if self.attributes & LOG_APPEND_TIME == 0 {
             TimestampType::CreateTime
@@ -167,28 +167,29 @@ impl BatchHeader {
         }
     }
 
-    /// Whether the batch is part of a transaction.
+    /// Returns whether the batch is part of a transaction.
     pub fn is_transactional(&self) -> bool {
         self.attributes & TRANSACTIONAL != 0
     }
 
-    /// Whether the batch holds a control record (a transaction marker).
+    /// Returns whether the batch holds a control record (a transaction marker).
     pub fn is_control(&self) -> bool {
         self.attributes & CONTROL != 0
     }
 
-    /// When tombstones may go, milliseconds since 1970, once a first cleaning has said so.
+    /// Returns when tombstones may be removed, in milliseconds since the Unix epoch, if compaction
+    /// has set it.
     pub fn delete_horizon(&self) -> Option<i64> {
         (self.attributes & DELETE_HORIZON != 0).then_some(self.base_timestamp)
     }
 
-    /// Whether an idempotent or transactional producer wrote the batch.
+    /// Returns whether an idempotent or transactional producer wrote the batch.
     pub fn has_producer(&self) -> bool {
         self.producer_id != NO_PRODUCER_ID
     }
 }
 
-/// CRC-32C of a whole batch: of everything from the attributes on. `batch` must hold the whole header.
+/// Computes the CRC-32C from the attributes onward. `batch` must hold the whole header.
 pub fn crc_of(batch: &[u8]) -> u32 {
     crc_fast::crc32_iscsi(batch.get(ATTRIBUTES_AT..).unwrap_or_default())
 }
@@ -203,8 +204,8 @@ pub fn patch_partition_leader_epoch(header: &mut [u8; BATCH_OVERHEAD], epoch: i3
     header[EPOCH_AT..MAGIC_AT].copy_from_slice(&epoch.to_be_bytes());
 }
 
-/// Turns a batch to LogAppendTime: sets the attribute and the max timestamp and computes the CRC anew.
-/// `records` are the bytes after the header.
+/// Switches a batch to LogAppendTime, sets its max timestamp and recomputes the CRC. `records` are
+/// the bytes after the header.
 pub fn patch_log_append_time(header: &mut [u8; BATCH_OVERHEAD], records: &[u8], now_ms: i64) {
     let attributes = i16_at(header, ATTRIBUTES_AT) | LOG_APPEND_TIME;
     header[ATTRIBUTES_AT..23].copy_from_slice(&attributes.to_be_bytes());

@@ -3,7 +3,7 @@ use bytes::Bytes;
 use super::varint::Cursor;
 use super::{BATCH_OVERHEAD, BatchHeader, RecordsError, TimestampType};
 
-/// What the broker may need of a record; nothing is copied.
+/// Record metadata that the broker needs, read without copying.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LeanRecord {
     /// Offset less the batch's base offset.
@@ -16,8 +16,8 @@ pub struct LeanRecord {
     pub value_len: Option<usize>,
 }
 
-/// Walks the records of a batch and checks their structure: every length within the record, every record
-/// within the batch, as many records as the header says and nothing after them.
+/// Iterator that validates a batch's records: lengths are in bounds, the count matches the header,
+/// and no bytes trail.
 #[derive(Debug)]
 pub struct LeanRecords<'a> {
     body: &'a [u8],
@@ -28,7 +28,7 @@ pub struct LeanRecords<'a> {
 }
 
 impl<'a> LeanRecords<'a> {
-    /// `body`: the records, decompressed, see [`record_body`].
+    /// Creates an iterator over the decompressed `body`. See [`record_body`].
     pub fn new(header: &'a BatchHeader, body: &'a [u8]) -> Self {
         Self { body, header, pos: 0, index: 0, failed: false }
     }
@@ -93,7 +93,8 @@ impl Iterator for LeanRecords<'_> {
     }
 }
 
-/// The records of a batch, decompressed to at most `limit` bytes (not copied when not compressed).
+/// Returns a batch's records, decompressed to at most `limit` bytes. Uncompressed data is not
+/// copied.
 ///
 /// # Errors
 /// As [`super::Compression::decompress`]; [`RecordsError::NotEnough`] when the batch is cut off.

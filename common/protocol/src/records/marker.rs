@@ -1,4 +1,4 @@
-//! The record that ends a producer's transaction in a partition: the only one of a control batch.
+//! Transaction markers, each the only record of a control batch.
 //!
 //! Source: Kafka's `EndTransactionMarker` and `ControlRecordType`; KIP-98.
 
@@ -12,7 +12,7 @@ const COMMIT: i16 = 1;
 /// Enough for a key and a value of four bytes or a little more each.
 const MAX_BYTES: usize = 1024;
 
-/// How a transaction ended, and under which leader epoch of its coordinator's partition that was decided.
+/// Outcome of a transaction and the coordinator epoch that decided it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TransactionMarker {
     /// Leader epoch of the partition of `__transaction_state`.
@@ -22,8 +22,7 @@ pub struct TransactionMarker {
 }
 
 impl TransactionMarker {
-    /// The marker in a control batch. `None` where there is none: another batch, another control record, or a control batch that
-    /// compaction has emptied.
+    /// Returns the batch's marker, or `None` for data, other control records and emptied batches.
     pub fn of(batch: &Batch) -> Option<Self> {
         if !batch.header().is_control() || !batch.header().has_producer() {
             return None;
@@ -39,7 +38,7 @@ impl TransactionMarker {
         Some(Self { coordinator_epoch: i32::from_be_bytes(*value.first_chunk()?), is_commit })
     }
 
-    /// The control batch that ends the transaction of a producer.
+    /// Builds the control batch that ends a producer's transaction.
     ///
     /// # Errors
     /// [`RecordsError`] of a batch that cannot be built.
@@ -66,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_marker_comes_back() {
+    fn marker_round_trips() {
         for is_commit in [true, false] {
             let marker = TransactionMarker { coordinator_epoch: 7, is_commit };
             let batch = Batch::parse(&marker.batch(5, 2, 1_000).unwrap()).unwrap();
@@ -81,7 +80,7 @@ mod tests {
 
     /// As Kafka's `ControlRecordType` and `EndTransactionMarker` write them.
     #[test]
-    fn key_and_value_are_kafkas() {
+    fn key_and_value_match_kafka() {
         let marker = TransactionMarker { coordinator_epoch: 0x0102_0304, is_commit: true };
         let batch = Batch::parse(&marker.batch(5, 2, 1_000).unwrap()).unwrap();
         let record = batch.records().unwrap().next().unwrap().unwrap();

@@ -1,8 +1,8 @@
 //! Record batches, format version 2 (`magic` 2), the only one that Kafka 4 writes.
 //!
-//! A batch is a 61-byte header ([`BatchHeader`]) and records, compressed or not. The broker looks at headers
-//! and, where it must, walks the records without copying ([`LeanRecords`]); clients decode them
-//! ([`Batch::records`]) and build them ([`BatchBuilder`]).
+//! A batch is a 61-byte header ([`BatchHeader`]) and records, compressed or not. The broker looks
+//! at headers and, where it must, walks the records without copying ([`LeanRecords`]); clients
+//! decode them ([`Batch::records`]) and build them ([`BatchBuilder`]).
 //!
 //! Source: Kafka's `DefaultRecordBatch` and `DefaultRecord`; KIP-98 (format), KIP-110 (zstd).
 
@@ -40,7 +40,7 @@ pub const NO_SEQUENCE: i32 = -1;
 /// Timestamp of a batch that has none.
 pub const NO_TIMESTAMP: i64 = -1;
 
-/// What one batch may decompress to before it is taken for a bomb, when the caller sets no limit.
+/// Default limit on a batch's decompressed size, to guard against compression bombs.
 pub const MAX_DECOMPRESSED_BYTES: usize = 128 * 1024 * 1024;
 
 #[cfg(test)]

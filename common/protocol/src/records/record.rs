@@ -4,7 +4,7 @@ use super::varint::Cursor;
 use super::{BatchHeader, RecordsError, TimestampType};
 use crate::Str;
 
-/// Headers that one record may be decoded with before memory is set aside for them.
+/// Maximum number of headers for which memory is preallocated.
 const PREALLOCATED_HEADERS: usize = 16;
 
 /// One decoded record. Key, value and headers share the batch's memory.

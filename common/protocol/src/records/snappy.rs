@@ -1,5 +1,6 @@
 //! Snappy as Java clients write it: a 16-byte header, then blocks of 4-byte length and raw snappy
-//! (`org.xerial.snappy.SnappyOutputStream`). Some clients (librdkafka) send one raw block without the header.
+//! (`org.xerial.snappy.SnappyOutputStream`). Some clients (librdkafka) send one raw block without
+//! the header.
 
 use super::{Compression, RecordsError};
 
@@ -46,8 +47,8 @@ pub(super) fn decompress(data: &[u8], limit: usize) -> Result<Vec<u8>, RecordsEr
 }
 
 fn block(compressed: &[u8], limit: usize, out: &mut Vec<u8>) -> Result<(), RecordsError> {
-    // The length that the block claims is checked before anything is allocated for it. Snappy cannot
-    // expand more than about 21 times (64 bytes for each 3), so a short block that claims much lies.
+    // Validate the claimed length before allocating. Snappy expands by at most about 21 times (64
+    // bytes per 3).
     let claimed = snap::raw::decompress_len(compressed).map_err(|e| failed(&e.to_string()))?;
     if out.len() + claimed > limit {
         return Err(RecordsError::TooLarge { limit });

@@ -43,7 +43,7 @@ fn build(compression: Compression, records: &[Input]) -> Bytes {
 
 proptest! {
     #[test]
-    fn records_come_back_as_they_went_in(
+    fn records_round_trip(
         compression in compression(), records in vec(input(), 1..20),
     ) {
         let bytes = build(compression, &records);
@@ -93,7 +93,8 @@ proptest! {
             let lean = LeanRecords::new(batch.header(), &body).all(|r| r.is_ok());
             if let Ok(records) = batch.records_within(1 << 20) {
                 let full = records.collect::<Result<Vec<_>, _>>();
-                // What the lean walk accepts decodes, but for header names that are not UTF-8.
+                // Anything that the lean iterator accepts must decode, except non-UTF-8 header
+                // names.
                 let excused = full.as_ref().is_err_and(|e| e.to_string().ends_with("is not UTF-8"));
                 prop_assert!(!lean || full.is_ok() || excused, "{:?}", full);
             }
@@ -101,7 +102,7 @@ proptest! {
     }
 
     #[test]
-    fn varints_round_trip_in_the_length_foretold(int in any::<i32>(), long in any::<i64>()) {
+    fn varints_round_trip_with_predicted_length(int in any::<i32>(), long in any::<i64>()) {
         let mut out = Vec::new();
         put_varint(&mut out, int);
         prop_assert_eq!(out.len(), varint_len(int));
@@ -123,7 +124,7 @@ proptest! {
 }
 
 #[test]
-fn a_bomb_is_stopped_at_the_limit() {
+fn limits_decompressed_size() {
     for compression in ALL.into_iter().skip(1) {
         let zeros = vec![0; 4 << 20];
         let bytes = build(compression, &[(0, None, Some(zeros), vec![])]);
@@ -179,9 +180,10 @@ fn a_batch_that_is_cut_off_ends_the_iteration() {
     assert_eq!(batches(Bytes::from(two)).map(Result::unwrap).count(), 1);
 }
 
-/// Bytes that the Java producer of Kafka writes for one record without key: value "hello", one header.
+/// Bytes that the Java producer of Kafka writes for one record without key: value "hello", one
+/// header.
 #[test]
-fn the_layout_is_kafkas() {
+fn layout_matches_kafka() {
     let mut builder = BatchBuilder::new(Compression::None);
     let headers = [(Str::from("h"), Some(Bytes::from_static(b"x")))];
     builder.append(1_000, None, Some(b"hello"), &headers).unwrap();

@@ -1,7 +1,6 @@
 //! Kafka's variable-length integers: protobuf's zigzag varints.
 
-/// Reads from a slice without copying; every method answers `None` at the end of the data or when a varint is
-/// longer than its type.
+/// Zero-copy slice reader. Methods return `None` at the end of input or on an overlong varint.
 #[derive(Debug, Clone)]
 pub(super) struct Cursor<'a> {
     buf: &'a [u8],
@@ -50,13 +49,13 @@ impl<'a> Cursor<'a> {
         Some((raw >> 1) as i64 ^ -((raw & 1) as i64))
     }
 
-    /// A length that is not negative and not past the end of the data.
+    /// Reads a non-negative length that fits the remaining data.
     #[inline]
     pub(super) fn length(&mut self) -> Option<usize> {
         usize::try_from(self.varint()?).ok().filter(|len| *len <= self.remaining())
     }
 
-    /// A length where any negative one stands for null.
+    /// Reads a length, treating any negative value as null.
     #[inline]
     pub(super) fn nullable_length(&mut self) -> Option<Option<usize>> {
         let len = self.varint()?;

@@ -1,4 +1,4 @@
-//! What must be refused, and what a version cannot carry.
+//! Rejection of invalid input and of fields that a version lacks.
 
 use bytes::Bytes;
 use protocol::messages::{
@@ -15,7 +15,7 @@ fn six_bytes_of_a_metadata_request_do_not_allocate_gigabytes() {
 }
 
 #[test]
-fn a_field_that_the_version_lacks_is_refused_unless_ignorable() {
+fn rejects_unsupported_field_unless_ignorable() {
     let mut request = FetchRequest { rack_id: "r1".into(), ..Default::default() };
     request.encode(&mut Encoder::new(), 4).unwrap();
     request.forgotten_topics_data = vec![fetch_request::ForgottenTopic::default()];
@@ -31,7 +31,7 @@ fn a_field_that_the_version_lacks_is_refused_unless_ignorable() {
 }
 
 #[test]
-fn null_where_the_version_has_none_is_refused() {
+fn rejects_null_in_non_nullable_version() {
     let request = MetadataRequest { topics: None, ..Default::default() };
     assert_eq!(
         request.encode(&mut Encoder::new(), 0),
@@ -41,7 +41,7 @@ fn null_where_the_version_has_none_is_refused() {
 }
 
 #[test]
-fn defaults_are_those_of_kafka() {
+fn defaults_match_kafka() {
     let join = JoinGroupRequest::default();
     assert_eq!((join.rebalance_timeout_ms, join.group_instance_id), (-1, None));
     let fetch = FetchRequest::default();

@@ -1,14 +1,11 @@
-//! Every version of every message: decoding what the JSON describes and encoding it again gives the same bytes,
-//! and no bytes whatever make the decoder panic.
+//! Checks that every message version round-trips and that no input makes the decoder panic.
 
 use bytes::Bytes;
 use protocol::{DecodeError, Decoder, EncodeError, Encoder, Message};
 
 use crate::{schema, wire};
 
-/// Random contents of each version of each message.
 const SAMPLES: u64 = 40;
-/// Broken variants of each of a few samples.
 const MUTATIONS: u64 = 60;
 
 #[derive(Debug)]
@@ -73,7 +70,7 @@ macro_rules! dispatch {
 protocol::with_every_message!(dispatch);
 
 #[test]
-fn the_generated_messages_are_those_of_the_definitions() {
+fn generated_messages_match_definitions() {
     let all = schema::all();
     let names: Vec<&str> = all.iter().map(|m| m.name.as_str()).collect();
     assert_eq!(names, GENERATED);
@@ -112,7 +109,7 @@ fn bytes_made_from_the_definitions_round_trip() {
 }
 
 #[test]
-fn a_message_that_is_cut_off_says_so() {
+fn reports_truncated_message() {
     for message in schema::all() {
         for version in message.versions() {
             for seed in 0..3 {
@@ -168,7 +165,8 @@ fn mutate(bytes: &mut Vec<u8>, random: &mut fastrand::Rng) {
 
 #[test]
 fn defaults_round_trip() {
-    // Tagged values, nulls that only some versions allow and so on: a default must be encodable in every version.
+    // Tagged values, nulls that only some versions allow and so on: a default must be encodable in
+    // every version.
     for message in schema::all() {
         for version in message.versions() {
             assert!(default_round_trips(&message.name, version), "{} v{version}", message.name);
@@ -177,7 +175,7 @@ fn defaults_round_trip() {
 }
 
 #[test]
-fn an_unknown_version_is_an_error_of_its_own() {
+fn unknown_version_has_distinct_error() {
     for name in GENERATED {
         let (versions, _) = described(name);
         for version in [versions.start() - 1, versions.end() + 1] {

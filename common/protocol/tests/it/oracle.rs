@@ -1,4 +1,4 @@
-//! The same bytes through another implementation of the protocol (kafka-protocol, generated from Kafka 4.1).
+//! Differential tests against the kafka-protocol crate (generated from Kafka 4.1).
 
 use bytes::{Bytes, BytesMut};
 use kafka_protocol::messages as theirs;
@@ -10,7 +10,7 @@ use crate::{schema, wire};
 
 const SAMPLES: u64 = 25;
 
-/// Both decode the same bytes and encode the same bytes again, in every version that both know.
+/// Checks that both implementations round-trip the same bytes in every common version.
 fn compare<O: Message, T: Decodable + Encodable + TheirMessage>() {
     let all = schema::all();
     let message = all.iter().find(|m| m.name == O::NAME).unwrap();

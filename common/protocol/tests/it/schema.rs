@@ -41,7 +41,7 @@ impl Message {
         contains(versions(&self.json, "flexibleVersions"), version)
     }
 
-    /// Fields of a struct: written at the field itself, or in the common structs.
+    /// Returns a struct's fields, defined inline or in the common structs.
     pub(crate) fn fields<'a>(&'a self, at: &'a Value, name: &str) -> &'a [Value] {
         if let Some(fields) = at.get("fields").and_then(Value::as_array) {
             return fields;
@@ -52,7 +52,7 @@ impl Message {
     }
 }
 
-/// Every message that Kafka still speaks, and our own.
+/// Returns all current Kafka messages and Vltava's extensions.
 pub(crate) fn all() -> Vec<Message> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("schemas");
     let mut all = Vec::new();

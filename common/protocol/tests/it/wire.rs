@@ -1,5 +1,5 @@
-//! Makes valid wire bytes of any message and version straight from the JSON, with random content. It shares no
-//! code with the codec, so that what both agree on is not one mistake made twice.
+//! Generates random valid messages directly from the JSON. Shares no code with the codec, to avoid
+//! shared bugs.
 
 use serde_json::Value;
 
@@ -9,13 +9,14 @@ pub(crate) struct Writer<'a> {
     message: &'a Message,
     version: i16,
     flexible: bool,
-    /// Whether every struct that may gets a tagged field that nobody knows.
+    /// Whether to add an unknown tagged field to every flexible struct.
     unknown_tags: bool,
     random: fastrand::Rng,
     pub(crate) bytes: Vec<u8>,
 }
 
-/// Random wire bytes of a message. The same seed gives the same content, with or without unknown tagged fields.
+/// Random wire bytes of a message. The same seed gives the same content, with or without unknown
+/// tagged fields.
 pub(crate) fn random(message: &Message, version: i16, seed: u64, unknown_tags: bool) -> Vec<u8> {
     let mut writer = Writer {
         message,
@@ -62,7 +63,7 @@ impl Writer<'_> {
         }
     }
 
-    /// `set`: the value must not be the default, or it would not be written again.
+    /// Writes a field. `set` forces a non-default value, since a default would not be re-encoded.
     fn field(&mut self, field: &Value, depth: u32, set: bool) {
         let ty = field["type"].as_str().unwrap();
         let nullable = contains(versions(field, "nullableVersions"), self.version);
@@ -118,7 +119,7 @@ impl Writer<'_> {
                 self.bytes.extend(text.as_bytes());
             }
             "bytes" | "records" => {
-                // Sometimes long enough for a segment of its own.
+                // Sometimes long enough for a separate segment.
                 let most = if self.random.u8(0..50) == 0 { 9000 } else { 300 };
                 let len = self.random.usize(usize::from(set)..most);
                 self.len(Some(len), compact);

@@ -6,10 +6,10 @@ use super::index::{AclIndex, Operations, bit};
 use super::{Operation, ResourceType, WILDCARD};
 use crate::Principal;
 
-/// The resource that Kafka tries first when it asks for a right on any resource of a type.
+/// Resource name that Kafka tries first when authorizing by resource type.
 const ANY_NAME: &str = "hardcode";
 
-/// Decides by ACLs. No decision about a named resource allocates.
+/// ACL authorizer. Checks on a named resource do not allocate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Authorizer {
     /// Sorted.
@@ -18,19 +18,19 @@ pub struct Authorizer {
 }
 
 impl Authorizer {
-    /// Super users may do everything. `allow_if_no_acl`: so may everybody on a resource that no ACL is about.
+    /// Creates an authorizer. With `allow_if_no_acl`, resources without ACLs are open to all.
     pub fn new(super_users: impl IntoIterator<Item = Principal>, allow_if_no_acl: bool) -> Self {
         let mut super_users: Vec<_> = super_users.into_iter().collect();
         super_users.sort();
         Self { super_users, allow_if_no_acl }
     }
 
-    /// Whether the principal may do everything, whatever the ACLs say.
+    /// Returns whether the principal bypasses ACLs.
     pub fn is_super_user(&self, principal: &Principal) -> bool {
         self.super_users.binary_search(principal).is_ok()
     }
 
-    /// Whether a principal at an address may do an operation on the resource of this type and name.
+    /// Returns whether a principal at an address is authorized for an operation on a resource.
     pub fn allows(
         &self,
         acls: &AclIndex,
@@ -66,7 +66,7 @@ impl Authorizer {
             || (self.allow_if_no_acl && !acls.has_acl_for(of, name))
     }
 
-    /// Whether a principal at an address may do an operation on at least one resource of a type, which need not exist.
+    /// Returns whether the operation is authorized on any resource of a type, existing or not.
     pub fn allows_on_any(
         &self,
         acls: &AclIndex,
@@ -97,12 +97,12 @@ impl Authorizer {
     }
 }
 
-/// The operations of ACLs that are about `operation`.
+/// Returns the ACL operations that cover `operation`.
 fn including(operation: Operation) -> u32 {
     bit(operation) | bit(Operation::All)
 }
 
-/// The operations of ACLs that allow `operation`. What denies implies nothing.
+/// Returns the ACL operations that imply `operation`. Deny rules imply nothing.
 fn implying(operation: Operation) -> u32 {
     use Operation::{Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read, Write};
     including(operation)

@@ -9,7 +9,7 @@ pub const CLUSTER: &str = "kafka-cluster";
 /// As a literal name: every resource of a type. As a host: every host.
 pub const WILDCARD: &str = "*";
 
-/// An enum whose variants have the numbers of Kafka's protocol.
+/// Defines an enum whose discriminants are Kafka protocol codes.
 macro_rules! numbered {
     ($(#[$doc:meta])* $name:ident { $($variant:ident = $code:literal),+ $(,)? }) => {
         $(#[$doc])*
@@ -18,15 +18,15 @@ macro_rules! numbered {
         pub enum $name { $($variant = $code),+ }
 
         impl $name {
-            /// Every one, by number.
+            /// All variants, ordered by code.
             pub const ALL: &[Self] = &[$(Self::$variant),+];
 
-            /// Its number in the protocol.
+            /// Returns the protocol code.
             pub fn code(self) -> i8 {
                 self as i8
             }
 
-            /// The one with this number. What only filters have, such as `ANY`, is none.
+            /// Returns the variant for `code`, or `None` for filter-only codes such as `ANY`.
             pub fn of(code: i8) -> Option<Self> {
                 Self::ALL.iter().copied().find(|known| known.code() == code)
             }
@@ -35,7 +35,7 @@ macro_rules! numbered {
 }
 
 numbered! {
-    /// What a rule is about.
+    /// Type of resource to which an ACL applies.
     ResourceType { Topic = 2, Group = 3, Cluster = 4, TransactionalId = 5, DelegationToken = 6, User = 7 }
 }
 
@@ -50,7 +50,7 @@ numbered! {
 }
 
 numbered! {
-    /// What is done to a resource.
+    /// An operation on a resource.
     Operation {
         All = 2, Read = 3, Write = 4, Create = 5, Delete = 6, Alter = 7, Describe = 8, ClusterAction = 9, DescribeConfigs = 10,
         AlterConfigs = 11, IdempotentWrite = 12, CreateTokens = 13, DescribeTokens = 14, TwoPhaseCommit = 15,
@@ -62,17 +62,17 @@ numbered! {
 pub struct Acl {
     /// The type of the resources.
     pub resource_type: ResourceType,
-    /// Their name, or what their names begin with.
+    /// Resource name or prefix.
     pub resource_name: String,
-    /// Which of the two `resource_name` is.
+    /// Whether `resource_name` is a literal or a prefix.
     pub pattern_type: PatternType,
-    /// `User:*` is everybody.
+    /// The principal. `User:*` matches all.
     pub principal: Principal,
     /// An IP address, or [`WILDCARD`].
     pub host: String,
-    /// What is allowed or denied.
+    /// The operation allowed or denied.
     pub operation: Operation,
-    /// A rule that denies wins over all that allow.
+    /// Allow or deny. Deny takes precedence.
     pub permission: Permission,
 }
 
@@ -95,7 +95,7 @@ impl Acl {
         }
     }
 
-    /// The same for all resources whose names begin with its name.
+    /// Makes the resource name a prefix pattern.
     #[must_use]
     pub fn prefixed(self) -> Self {
         Self { pattern_type: PatternType::Prefixed, ..self }

@@ -3,7 +3,7 @@
 use super::{Acl, Operation, PatternType, Permission, ResourceType, WILDCARD};
 use crate::Principal;
 
-/// In a filter of the protocol: every resource type, pattern type, operation or permission.
+/// Filter code that matches any resource type, pattern type, operation or permission.
 pub const ANY: i8 = 1;
 /// The protocol's number of [`PatternFilter::Match`].
 const MATCH: i8 = 2;
@@ -15,14 +15,14 @@ pub enum PatternFilter {
     /// ACLs of both pattern types that have this name.
     #[default]
     Any,
-    /// All ACLs that are about the resource of this name: by its name, by a prefix, or by the wildcard.
+    /// All ACLs that apply to the named resource: literal, prefixed or wildcard.
     Match,
     /// ACLs of one pattern type that have this name.
     Only(PatternType),
 }
 
 impl PatternFilter {
-    /// Its number in the protocol.
+    /// Returns the protocol code.
     pub fn code(self) -> i8 {
         match self {
             Self::Any => ANY,
@@ -31,7 +31,7 @@ impl PatternFilter {
         }
     }
 
-    /// The one with this number.
+    /// Returns the variant for `code`.
     pub fn of(code: i8) -> Option<Self> {
         match code {
             ANY => Some(Self::Any),
@@ -41,38 +41,38 @@ impl PatternFilter {
     }
 }
 
-/// Selects the ACLs that have every part which is given.
+/// Filter that matches ACLs on all specified fields.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct AclFilter {
     /// The type of the resources.
     pub resource_type: Option<ResourceType>,
-    /// Their name.
+    /// The resource name.
     pub resource_name: Option<String>,
     /// How that name is compared.
     pub pattern: PatternFilter,
-    /// Compared as text: `User:*` selects only ACLs that say so.
+    /// Compared literally, so `User:*` matches only wildcard ACLs.
     pub principal: Option<String>,
     /// Compared as text.
     pub host: Option<String>,
-    /// [`Operation::All`] selects only ACLs that say so.
+    /// Compared literally, so [`Operation::All`] is not a wildcard.
     pub operation: Option<Operation>,
     /// Whether they allow or deny.
     pub permission: Option<Permission>,
 }
 
 impl AclFilter {
-    /// Every ACL.
+    /// Creates a filter that matches every ACL.
     pub fn any() -> Self {
         Self::default()
     }
 
-    /// The ACLs that name this principal.
+    /// Creates a filter for the ACLs of `principal`.
     pub fn of_principal(principal: &Principal) -> Self {
         Self { principal: Some(principal.to_string()), ..Self::any() }
     }
 
-    /// This ACL alone.
+    /// Creates a filter that matches only `acl`.
     pub fn exactly(acl: &Acl) -> Self {
         Self {
             resource_type: Some(acl.resource_type),
@@ -85,7 +85,7 @@ impl AclFilter {
         }
     }
 
-    /// The one ACL that it can select, if it gives every part.
+    /// Returns the only ACL that can match, if all fields are specified.
     pub fn as_acl(&self) -> Option<Acl> {
         let PatternFilter::Only(pattern_type) = self.pattern else { return None };
         Some(Acl {
@@ -99,7 +99,7 @@ impl AclFilter {
         })
     }
 
-    /// Whether it selects an ACL.
+    /// Returns whether `acl` matches the filter.
     pub fn matches(&self, acl: &Acl) -> bool {
         self.resource_type.is_none_or(|wanted| wanted == acl.resource_type)
             && self.operation.is_none_or(|wanted| wanted == acl.operation)

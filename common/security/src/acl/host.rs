@@ -1,4 +1,4 @@
-//! Hosts of ACLs as keys, so that a client's address is looked up without being written as text.
+//! Binary keys for ACL hosts, so that lookups need not format the client's address.
 
 use std::net::IpAddr;
 
@@ -7,7 +7,7 @@ use super::WILDCARD;
 /// The key of [`WILDCARD`].
 pub(super) const EVERY_HOST: &[u8] = &[];
 
-/// The key of an address: an IPv4 address is the same as its IPv6 form.
+/// Returns an address's key. An IPv4 address equals its IPv6-mapped form.
 pub(super) fn key_of_address(address: IpAddr) -> [u8; 16] {
     match address {
         IpAddr::V4(address) => address.to_ipv6_mapped().octets(),
@@ -15,7 +15,8 @@ pub(super) fn key_of_address(address: IpAddr) -> [u8; 16] {
     }
 }
 
-/// The key of an ACL's host; none if no client can have it. Kafka compares texts, so an address counts only as Java writes it.
+/// Returns an ACL host's key, or `None` if it cannot match. Kafka compares strings, so only Java's
+/// format matches.
 pub(super) fn key_of_text(host: &str) -> Option<Vec<u8>> {
     if host == WILDCARD {
         return Some(EVERY_HOST.to_vec());
@@ -24,7 +25,7 @@ pub(super) fn key_of_text(host: &str) -> Option<Vec<u8>> {
     (as_java_writes(address) == host).then(|| key_of_address(address).to_vec())
 }
 
-/// IPv6 with all eight groups: `0:0:0:0:0:0:0:1`.
+/// Formats an address as Java does, with all eight IPv6 groups: `0:0:0:0:0:0:0:1`.
 fn as_java_writes(address: IpAddr) -> String {
     match address.to_canonical() {
         IpAddr::V4(address) => address.to_string(),

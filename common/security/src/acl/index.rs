@@ -8,13 +8,12 @@ use super::trie::Trie;
 use super::{Acl, Operation, PatternType, Permission, ResourceType, WILDCARD};
 use crate::Principal;
 
-/// The principal of ACLs that hold for everybody.
 const EVERYBODY: &str = "User:*";
 
-/// A set of ACLs. A clone costs a few reference counts, and a change copies only the way to one ACL.
+/// A persistent set of ACLs. Clones are cheap, and an update copies only one path.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AclIndex {
-    /// By the number of their resource type.
+    /// Indexed by resource type code.
     types: [OfType; 8],
     len: usize,
 }
@@ -27,10 +26,10 @@ struct OfType {
     rights: Trie<Trie<Rights>>,
 }
 
-/// What one principal is allowed and denied from one host, by resource name.
+/// Permissions of one principal and host, by resource name.
 pub(super) type Rights = Trie<Patterns<Operations>>;
 
-/// Something for each way in which a name is compared.
+/// One value per pattern type.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Patterns<T> {
     pub(super) literal: T,
@@ -59,24 +58,24 @@ impl<T> Patterns<T> {
 }
 
 impl AclIndex {
-    /// How many ACLs there are.
+    /// Returns the number of ACLs.
     pub fn len(&self) -> usize {
         self.len
     }
 
-    /// Whether there is none.
+    /// Returns whether there are no ACLs.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// All ACLs. Those of one resource pattern follow each other.
+    /// Iterates over all ACLs, grouped by resource pattern.
     pub fn iter(&self) -> impl Iterator<Item = &Acl> {
         let names = self.types.iter().flat_map(|of_type| of_type.acls.entries());
         let patterns = names.flat_map(|(_, of_name)| [&of_name.literal, &of_name.prefixed]);
         patterns.flat_map(Trie::entries).filter_map(|(_, acl)| acl.as_deref())
     }
 
-    /// Whether an ACL is there.
+    /// Returns whether `acl` is present.
     pub fn contains(&self, acl: &Acl) -> bool {
         let of_name = self.types[acl.resource_type as usize].acls.get(acl.resource_name.as_bytes());
         let acls = of_name.map(|of_name| match acl.pattern_type {
@@ -86,12 +85,12 @@ impl AclIndex {
         acls.and_then(|acls| acls.get(&key(acl))).is_some_and(Option::is_some)
     }
 
-    /// Adds an ACL; false if it was there.
+    /// Adds an ACL. Returns `false` if it was already present.
     pub fn insert(&mut self, acl: &Acl) -> bool {
         self.set(acl, true)
     }
 
-    /// Removes an ACL; false if it was not there.
+    /// Removes an ACL. Returns `false` if it was absent.
     pub fn remove(&mut self, acl: &Acl) -> bool {
         self.set(acl, false)
     }
@@ -121,7 +120,7 @@ impl AclIndex {
         true
     }
 
-    /// The rights that hold for a client: its own and everybody's, from its host and from every host.
+    /// Returns a client's permissions, including those for the wildcard principal and host.
     pub(super) fn rights(
         &self,
         principal: &Principal,
@@ -137,7 +136,7 @@ impl AclIndex {
         found.into_iter().flatten().flatten()
     }
 
-    /// Whether any ACL, of whichever principal, is about this resource.
+    /// Returns whether any principal has an ACL on this resource.
     pub(super) fn has_acl_for(&self, of: ResourceType, name: &str) -> bool {
         let acls = &self.types[of as usize].acls;
         acls.get(WILDCARD.as_bytes()).is_some_and(|every| !every.literal.is_empty())
@@ -147,7 +146,7 @@ impl AclIndex {
     }
 }
 
-/// What distinguishes the ACLs of one resource pattern. No text has the byte 0xff.
+/// Returns an ACL's key within its resource pattern. 0xff never occurs in UTF-8.
 fn key(acl: &Acl) -> Vec<u8> {
     let rest = [0xff, acl.operation as u8, acl.permission as u8];
     [acl.principal.as_str().as_bytes(), &[0xff], acl.host.as_bytes(), &rest].concat()

@@ -1,4 +1,4 @@
-//! Access control lists, with the meaning that Kafka's `StandardAuthorizer` gives them.
+//! Access control lists with the semantics of Kafka's `StandardAuthorizer`.
 
 mod authorizer;
 mod binding;

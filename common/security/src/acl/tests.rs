@@ -1,4 +1,4 @@
-//! The index and the authorizer against a model that looks at every ACL.
+//! Tests the index and authorizer against a linear-scan model.
 
 use std::collections::BTreeSet;
 
@@ -43,7 +43,7 @@ fn is_about(acl: &Acl, name: &str) -> bool {
     }
 }
 
-/// `own`: those of `all` that hold for the client.
+/// `own` is the subset of `all` that applies to the client.
 fn model(all: &[&Acl], own: &[&Acl], operation: Operation, name: &str, is_open: bool) -> bool {
     let has = |permission, operations: &[Operation]| {
         let mut own = own.iter().filter(|acl| is_about(acl, name) && acl.permission == permission);
@@ -58,7 +58,7 @@ fn model(all: &[&Acl], own: &[&Acl], operation: Operation, name: &str, is_open: 
     !has(Permission::Deny, &[operation]) && (has(Permission::Allow, &allowing) || is_default)
 }
 
-/// Some resource is allowed if the name of an ACL is, or one that goes on from it with a letter that no ACL has.
+/// It suffices to test each ACL's name, and that name extended by an unused letter.
 fn model_on_any(all: &[&Acl], own: &[&Acl], is_open: bool) -> bool {
     let names = own.iter().flat_map(|acl| ["", "z"].map(|z| format!("{}{z}", acl.resource_name)));
     let mut names = names.filter(|name| name != "*");
@@ -92,7 +92,7 @@ fn check_decision(rng: &mut Rng, index: &AclIndex, acls: &BTreeSet<Acl>, seed: u
 }
 
 #[test]
-fn decisions_are_those_of_the_model_and_clones_do_not_change() {
+fn decisions_match_model_and_clones_are_isolated() {
     for seed in 0..100 {
         let rng = &mut Rng::with_seed(seed);
         let (mut index, mut acls) = (AclIndex::default(), BTreeSet::new());

@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-/// A radix tree. A key that has the default value is the same as one that is not there, so equal maps have equal trees.
+/// A radix tree. A key that has the default value is the same as one that is not there, so equal
+/// maps have equal trees.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Trie<V>(Option<Arc<Node<V>>>);
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct Node<V> {
-    /// What its key has beyond that of its parent.
+    /// Key suffix relative to the parent.
     label: Box<[u8]>,
     value: V,
     /// Sorted by the first byte of their labels.
@@ -24,7 +25,8 @@ impl<V: Clone + Default + PartialEq> Trie<V> {
         self.path(key).find_map(|(is_whole, value)| is_whole.then_some(value))
     }
 
-    /// The values of the keys with which `name` begins, each with whether its key is the whole name. Default values may be among them.
+    /// Yields the value of each prefix of `name` and whether it is an exact match. May include
+    /// defaults.
     pub(super) fn path<'a>(&'a self, mut name: &[u8]) -> impl Iterator<Item = (bool, &'a V)> {
         let mut next = self.0.as_deref();
         std::iter::from_fn(move || {
@@ -37,7 +39,7 @@ impl<V: Clone + Default + PartialEq> Trie<V> {
         })
     }
 
-    /// Keys and values, in the order of the keys. Default values may be among them.
+    /// Yields the entries in key order. May include default values.
     pub(super) fn entries(&self) -> impl Iterator<Item = (Vec<u8>, &V)> {
         let mut left: Vec<_> = self.0.as_deref().map(|root| (0, root)).into_iter().collect();
         let mut key = Vec::new();
@@ -51,7 +53,7 @@ impl<V: Clone + Default + PartialEq> Trie<V> {
         })
     }
 
-    /// Changes the value of a key. Only the nodes on the way to it are copied, and only those that a clone has too.
+    /// Updates a key's value, copying only shared nodes on its path.
     pub(super) fn update(&mut self, key: &[u8], change: impl FnOnce(&mut V)) {
         let leaf = || Arc::new(Node { label: key.into(), ..Node::default() });
         let node = Arc::make_mut(self.0.get_or_insert_with(leaf));
@@ -69,7 +71,8 @@ impl<V: Clone + Default + PartialEq> Trie<V> {
             }
         }
         if node.children.len() < 2 && node.value == V::default() {
-            // The node neither holds a value nor branches: its child, if it has one, takes its place.
+            // The node neither holds a value nor branches: its child, if it has one, takes its
+            // place.
             let mut child = node.children.pop().and_then(|(_, child)| child.0);
             if let Some(child) = child.as_mut().map(Arc::make_mut) {
                 child.label = [&*node.label, &*child.label].concat().into();
@@ -80,7 +83,7 @@ impl<V: Clone + Default + PartialEq> Trie<V> {
 }
 
 impl<V: Default> Node<V> {
-    /// How many bytes the label and `key` begin with alike.
+    /// Returns the length of the common prefix of the label and `key`.
     fn shared(&self, key: &[u8]) -> usize {
         self.label.iter().zip(key).take_while(|(ours, theirs)| ours == theirs).count()
     }
@@ -89,7 +92,8 @@ impl<V: Default> Node<V> {
         self.children.binary_search_by_key(&first, |(first, _)| *first)
     }
 
-    /// Shortens a label that is longer than `length`; a new child gets the rest of it, the value and the children.
+    /// Shortens a label that is longer than `length`; a new child gets the rest of it, the value
+    /// and the children.
     fn split_after(&mut self, length: usize) {
         let Some(&first) = self.label.get(length) else { return };
         let mut child = std::mem::take(self);

@@ -2,23 +2,24 @@
 
 use super::{Meter, Windows};
 
-/// Lets a burst of all windows' quota through, and one amount of any size beyond it; that debt is then waited for.
+/// Token bucket that holds the quota of all windows. One request may overdraw it by any amount, and
+/// later ones wait for the debt.
 #[derive(Debug, Default)]
 pub struct Bucket {
     /// Tokens that are missing from a full bucket at `at_ms`.
     used: f64,
-    /// Tokens that come back in a second.
+    /// Refill rate in tokens per second.
     limit: f64,
     at_ms: u64,
 }
 
 impl Bucket {
-    /// Takes tokens, whether there are any or not.
+    /// Consumes tokens, going into debt if necessary.
     pub fn record(&mut self, amount: f64, limit: f64, now_ms: u64) {
         *self = Self { used: self.used_at(now_ms) + amount, limit, at_ms: self.at_ms.max(now_ms) };
     }
 
-    /// After how many ms the debt is paid at `limit` tokens a second; 0 without debt.
+    /// Returns the milliseconds to repay the debt at `limit` tokens per second.
     pub fn delay_ms(&mut self, limit: f64, windows: Windows, now_ms: u64) -> u64 {
         self.record(0.0, limit, now_ms);
         ((self.used / limit * 1000.0).round() as u64).saturating_sub(windows.total_ms())

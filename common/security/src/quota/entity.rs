@@ -9,19 +9,19 @@ use super::QuotaError;
 /// The longest client id that a request's header can hold.
 const MAX_NAME_BYTES: usize = i16::MAX as usize;
 
-/// What a part of an entity names.
+/// Type of a quota entity component.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum EntityType {
     /// The name of a principal.
     User,
-    /// What a client calls itself.
+    /// The client id.
     ClientId,
     /// The address that a client connects from.
     Ip,
 }
 
-/// A name, or `None` for the default: every name that has no quota of its own.
+/// An entity name, or `None` for the default, which covers names without a specific quota.
 pub type Name = Option<String>;
 
 /// A user, a client id, both, or an address.
@@ -29,7 +29,7 @@ pub type Name = Option<String>;
 pub struct Entity(BTreeMap<EntityType, Name>);
 
 impl EntityType {
-    /// Kafka's name.
+    /// Returns Kafka's name for the type.
     pub fn name(self) -> &'static str {
         match self {
             Self::User => "user",
@@ -43,7 +43,7 @@ impl EntityType {
         found.ok_or_else(|| QuotaError::UnknownType(name.to_owned()))
     }
 
-    /// A name as entities have it: of the ways to write an address they have one.
+    /// Normalizes a name, so that each address has one representation.
     pub(super) fn canonical(self, name: &str) -> Result<String, QuotaError> {
         match self {
             _ if name.is_empty() => Err(QuotaError::EmptyName(self)),
@@ -63,7 +63,7 @@ impl fmt::Display for EntityType {
     }
 }
 
-/// Parts by their types, which must be able to stand together.
+/// Indexes components by type and validates their combination.
 pub(super) fn by_type<T>(
     parts: impl Iterator<Item = Result<(EntityType, T), QuotaError>>,
 ) -> Result<BTreeMap<EntityType, T>, QuotaError> {
@@ -81,12 +81,12 @@ pub(super) fn by_type<T>(
 }
 
 impl Entity {
-    /// One user, with whatever client id.
+    /// Creates the entity for a user with any client id.
     pub fn user(name: &str) -> Self {
         Self(BTreeMap::from([(EntityType::User, Some(name.to_owned()))]))
     }
 
-    /// The entity of types and names as the protocol has them.
+    /// Creates an entity from protocol (type, name) pairs.
     pub fn from_parts<'a>(
         parts: impl IntoIterator<Item = (&'a str, Option<&'a str>)>,
     ) -> Result<Self, QuotaError> {
@@ -97,12 +97,12 @@ impl Entity {
         if parts.is_empty() { Err(QuotaError::EmptyEntity) } else { Ok(Self(parts)) }
     }
 
-    /// Types and names as the protocol has them.
+    /// Returns the protocol (type, name) pairs.
     pub fn parts(&self) -> impl ExactSizeIterator<Item = (&str, Option<&str>)> {
         self.0.iter().map(|(entity_type, name)| (entity_type.name(), name.as_deref()))
     }
 
-    /// The part of this type, if there is one.
+    /// Returns the component of this type, if any.
     pub fn part(&self, entity_type: EntityType) -> Option<&Name> {
         self.0.get(&entity_type)
     }
@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_no_entity_is_refused_with_its_cause() {
+    fn rejects_invalid_entities_with_cause() {
         let refused = |parts: &[(&str, Option<&str>)]| Entity::from_parts(parts.to_vec()).err();
         assert_eq!(refused(&[]), Some(QuotaError::EmptyEntity));
         assert_eq!(refused(&[("group", None)]), Some(QuotaError::UnknownType("group".into())));
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_is_one_entity_however_it_is_written() {
+    fn normalizes_addresses() {
         let ip = |name| Entity::from_parts([("ip", Some(name))]).unwrap();
         assert_eq!(ip("0:0:0:0:0:0:0:1"), ip("::1"));
         assert_eq!(ip("::ffff:192.0.2.1"), ip("192.0.2.1"));

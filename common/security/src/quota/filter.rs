@@ -9,7 +9,7 @@ const EXACT: i8 = 0;
 const DEFAULT: i8 = 1;
 const ANY: i8 = 2;
 
-/// What a filter wants of one part of an entity.
+/// Condition on one entity component.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Match {
@@ -39,7 +39,8 @@ impl Filter {
         Self { components: components.collect(), is_strict: true }
     }
 
-    /// The filter of entity types, match types and names as the protocol has them. A strict one selects no entity that has further parts.
+    /// Creates a filter from protocol components. A strict filter excludes entities with other
+    /// components.
     pub fn from_components<'a>(
         components: impl IntoIterator<Item = (&'a str, i8, Option<&'a str>)>,
         is_strict: bool,
@@ -47,7 +48,7 @@ impl Filter {
         let components = by_type(components.into_iter().map(|(entity_type, match_type, name)| {
             let entity_type = EntityType::named(entity_type)?;
             let wanted = match (match_type, name) {
-                // A name that no entity can have selects none.
+                // An invalid name matches nothing.
                 (EXACT, Some(name)) => {
                     Match::Exact(entity_type.canonical(name).unwrap_or_else(|_| name.to_owned()))
                 }
@@ -60,7 +61,7 @@ impl Filter {
         Ok(Self { components, is_strict })
     }
 
-    /// Entity types, match types and names as the protocol has them.
+    /// Returns the protocol (entity type, match type, name) components.
     pub fn components(&self) -> impl Iterator<Item = (&str, i8, Option<&str>)> {
         self.components.iter().map(|(entity_type, wanted)| match wanted {
             Match::Exact(name) => (entity_type.name(), EXACT, Some(name.as_str())),
@@ -69,12 +70,12 @@ impl Filter {
         })
     }
 
-    /// Whether it selects no entity that has further parts.
+    /// Returns whether entities with other components are excluded.
     pub fn is_strict(&self) -> bool {
         self.is_strict
     }
 
-    /// Whether it selects an entity.
+    /// Returns whether `entity` matches.
     pub fn matches(&self, entity: &Entity) -> bool {
         let fits = |(entity_type, wanted): (&EntityType, &Match)| {
             entity.part(*entity_type).is_some_and(|name| match wanted {

@@ -5,7 +5,7 @@ use std::fmt;
 
 use super::{Entity, EntityType, QuotaError};
 
-/// What a quota limits, on each broker and in each second.
+/// Quota type. Limits are per broker and per second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Kind {
@@ -29,7 +29,7 @@ impl Kind {
     const ALL: [Self; 5] =
         [Self::Produce, Self::Fetch, Self::Request, Self::Mutation, Self::Connection];
 
-    /// Kafka's key.
+    /// Returns Kafka's config key.
     pub fn key(self) -> &'static str {
         match self {
             Self::Produce => "producer_byte_rate",
@@ -40,7 +40,7 @@ impl Kind {
         }
     }
 
-    /// The kind of a key, if the entity can have it.
+    /// Returns the kind for `key` if it is valid for `entity`.
     fn of(entity: &Entity, key: &str) -> Option<Self> {
         let is_address = entity.part(EntityType::Ip).is_some();
         let found = Self::ALL.into_iter().find(|kind| kind.key() == key);
@@ -70,22 +70,23 @@ impl fmt::Display for Kind {
 }
 
 impl Limits {
-    /// The quota of a kind.
+    /// Returns the quota of `kind`.
     pub fn get(&self, kind: Kind) -> Option<f64> {
         self.0[kind as usize]
     }
 
-    /// The quotas that are set.
+    /// Iterates over the quotas that are set.
     pub fn iter(&self) -> impl Iterator<Item = (Kind, f64)> {
         Kind::ALL.into_iter().filter_map(|kind| Some((kind, self.get(kind)?)))
     }
 
-    /// Whether none is set.
+    /// Returns whether no quota is set.
     pub fn is_empty(&self) -> bool {
         self.iter().next().is_none()
     }
 
-    /// The quotas of `entity` after changes by Kafka's keys. `None` removes a quota; as in Kafka, any key may be removed.
+    /// Returns the quotas with the changes applied. `None` removes one and, as in Kafka, accepts
+    /// any key.
     pub fn changed<'a>(
         mut self,
         entity: &Entity,

@@ -5,12 +5,13 @@ use std::hash::BuildHasher;
 
 use super::Owner;
 
-/// The most owners with a meter of their own.
+/// Maximum number of owners with a dedicated meter.
 const MAX_METERS: usize = 20_000;
-/// Further owners share this many meters, by their user or address: who invents client ids then throttles mostly himself.
+/// Overflow meters, shared by user or address, so a client that invents ids mostly throttles
+/// itself.
 const SHARED_METERS: u64 = 1024;
 
-/// Over how many windows of which length use is measured.
+/// Number and length of the sample windows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Windows {
     count: u64,
@@ -18,18 +19,18 @@ pub struct Windows {
 }
 
 impl Windows {
-    /// At least one window, of at least a second.
+    /// Creates a config with at least one window of at least one second.
     pub const fn new(count: u32, seconds: u32) -> Self {
         let count = if count == 0 { 1 } else { count as u64 };
         Self { count, size_ms: if seconds == 0 { 1000 } else { seconds as u64 * 1000 } }
     }
 
-    /// The length of one.
+    /// Returns the length of one window.
     pub fn size_ms(self) -> u64 {
         self.size_ms
     }
 
-    /// The length of all but one: so much of a rate may be used at once.
+    /// Returns the length of all windows but one, which is the allowed burst.
     pub fn burst_ms(self) -> u64 {
         self.total_ms() - self.size_ms
     }
@@ -39,9 +40,9 @@ impl Windows {
     }
 }
 
-/// What one owner has used.
+/// Usage of one quota owner.
 pub trait Meter: Default {
-    /// Whether a new meter would decide the same.
+    /// Returns whether the meter is equivalent to a new one.
     fn is_idle(&self, windows: Windows, now_ms: u64) -> bool;
 }
 
@@ -56,17 +57,17 @@ pub struct Meters<M> {
 }
 
 impl<M: Meter> Meters<M> {
-    /// None yet.
+    /// Creates an empty set of meters.
     pub fn new(windows: Windows) -> Self {
         Self { windows, own: HashMap::new(), shared: HashMap::new(), expired_ms: 0 }
     }
 
-    /// The windows that they measure over.
+    /// Returns the sample windows.
     pub fn windows(&self) -> Windows {
         self.windows
     }
 
-    /// The meter of an owner. Once in all windows this drops the idle ones.
+    /// Returns an owner's meter. Drops idle meters once per full set of windows.
     pub fn of(&mut self, owner: Owner<'_>, now_ms: u64) -> &mut M {
         if now_ms.saturating_sub(self.expired_ms) >= self.windows.total_ms() {
             self.expire(now_ms);

@@ -1,12 +1,12 @@
 //! Quotas of clients, with Kafka's semantics.
 //!
-//! | type | what it is |
+//! | type | purpose |
 //! |---|---|
-//! | [`Entity`] | whom a quota is for |
-//! | [`Kind`], [`Limits`] | what is limited, and to how much |
+//! | [`Entity`] | subject of a quota |
+//! | [`Kind`], [`Limits`] | quota types and values |
 //! | [`Filter`] | which entities DescribeClientQuotas asks for |
 //! | [`Quotas`] | all quotas of a cluster, and which of them applies to a client |
-//! | [`Rate`], [`Bucket`] | what a client has used, and how long it waits for that |
+//! | [`Rate`], [`Bucket`] | a client's usage and throttle time |
 //! | [`Meters`] | a bounded number of those, for any number of clients |
 
 mod bucket;

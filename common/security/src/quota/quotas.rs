@@ -9,7 +9,7 @@ use super::{Entity, EntityType, Kind, Limits, Name};
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Quotas {
     entities: BTreeMap<Entity, Limits>,
-    /// The same by user and client id, so that a request finds its quota without an allocation.
+    /// Index by user and client id for allocation-free lookups.
     clients: Level<Level<Limits>>,
     addresses: Level<Limits>,
 }
@@ -18,13 +18,13 @@ pub struct Quotas {
 #[derive(Debug, Clone, Copy, PartialEq)]
 #[non_exhaustive]
 pub struct Quota<'a> {
-    /// How much in a second.
+    /// Limit per second.
     pub limit: f64,
     /// Clients with the same owner share it.
     pub owner: Owner<'a>,
 }
 
-/// What the clients that share a quota have in common.
+/// Key of the clients that share a quota.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub struct Owner<'a> {
     pub(super) user: Option<&'a str>,
@@ -56,7 +56,7 @@ impl<T: Default + PartialEq> Level<T> {
         }
     }
 
-    /// What applies to a name, in the order of precedence; with the name if the entity has this part.
+    /// Yields the entries for `name` by precedence, with the name if the entity has this component.
     fn of<'a>(&self, name: &'a str) -> impl Iterator<Item = (Option<&'a str>, &T)> {
         let named = self.named.get(name).map(|value| (Some(name), value));
         named.into_iter().chain([(Some(name), &self.default), (None, &self.absent)])
@@ -80,17 +80,17 @@ impl Quotas {
         }
     }
 
-    /// The entities that have a quota.
+    /// Returns the entities that have a quota.
     pub fn entities(&self) -> &BTreeMap<Entity, Limits> {
         &self.entities
     }
 
-    /// Whether a user or a client id has a quota.
+    /// Returns whether any user or client id has a quota.
     pub fn has_any_for_clients(&self) -> bool {
         self.clients != Level::default()
     }
 
-    /// The most specific quota of a kind for a user's client.
+    /// Returns the most specific quota of a kind for a user and client id.
     pub fn of_client<'a>(
         &self,
         kind: Kind,
@@ -104,7 +104,7 @@ impl Quotas {
         })
     }
 
-    /// The quota of new connections from an address.
+    /// Returns the connection rate quota of an address.
     pub fn of_address(&self, ip: IpAddr) -> Option<Quota<'static>> {
         let ip = ip.to_canonical();
         let name = ip.to_string();

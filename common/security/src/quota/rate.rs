@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use super::{Meter, Windows};
 
-/// Measures as Kafka does: the sum of the last windows, over a time of at least all windows but one.
+/// Sampled rate, as in Kafka: the sum of recent windows over at least all windows but one.
 #[derive(Debug, Default)]
 pub struct Rate {
     /// The oldest first; each begins at least a window after the one before it.
@@ -19,7 +19,7 @@ struct Sample {
 }
 
 impl Rate {
-    /// Counts an amount.
+    /// Records usage.
     pub fn record(&mut self, amount: f64, windows: Windows, now_ms: u64) {
         self.forget_old(windows, now_ms);
         match self.samples.back_mut() {
@@ -31,7 +31,7 @@ impl Rate {
         }
     }
 
-    /// After how many ms the rate would be down to `limit` a second, if `further` were counted too.
+    /// Returns the milliseconds until the rate, including `further`, falls to `limit` per second.
     pub fn delay_ms(&mut self, further: f64, limit: f64, windows: Windows, now_ms: u64) -> u64 {
         self.forget_old(windows, now_ms);
         let sum = further + self.samples.iter().map(|sample| sample.sum).sum::<f64>();
@@ -43,8 +43,8 @@ impl Rate {
         ((sum / limit * 1000.0).round() as u64).saturating_sub(span_ms.max(1))
     }
 
-    /// Counts an amount if it is within the limit, and otherwise gives the delay. An amount that alone is above the limit is taken
-    /// when nothing else is counted, or it never would be.
+    /// Records an amount within the limit, or else returns the delay. An oversized amount is
+    /// accepted when the meter is empty, to avoid starvation.
     pub fn take(
         &mut self,
         amount: f64,
@@ -88,7 +88,7 @@ mod tests {
     const WINDOWS: Windows = Windows::new(11, 1);
 
     #[test]
-    fn ten_seconds_of_the_quota_may_come_at_once_and_the_rest_is_waited_for() {
+    fn allows_ten_second_burst_then_throttles() {
         let mut rate = Rate::default();
         rate.record(1000.0, WINDOWS, 0);
         assert_eq!(rate.delay_ms(0.0, 100.0, WINDOWS, 0), 0);
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_that_waits_as_it_is_asked_to_gets_its_quota() {
+    fn client_honouring_throttle_gets_its_quota() {
         let (mut rate, mut now_ms, mut sent) = (Rate::default(), 0, 0.0);
         while now_ms < 1_000_000 {
             rate.record(100.0, WINDOWS, now_ms);
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_refused_is_not_counted_and_a_large_amount_is_taken_at_last() {
+    fn rejected_amount_is_not_counted_and_large_one_is_not_starved() {
         let mut rate = Rate::default();
         assert_eq!(rate.take(900.0, 100.0, WINDOWS, 0), Ok(()));
         assert_eq!(rate.take(5000.0, 100.0, WINDOWS, 0), Err(49_000));

@@ -6,13 +6,13 @@ use std::fmt;
 use super::SaslError;
 use super::scram::{self, Hash, LastSalted};
 
-/// One login of a client.
+/// Client side of a SASL exchange.
 pub struct ClientExchange(State);
 
 enum State {
     /// The mechanism has one message, which is not sent yet.
     Single(Vec<u8>),
-    /// The server's answer to it is empty, or an error.
+    /// Awaiting the server's response, which is empty or an error.
     SingleSent,
     ScramNew(scram::client::Login),
     ScramFirstSent(scram::client::Login),
@@ -21,18 +21,18 @@ enum State {
 }
 
 impl ClientExchange {
-    /// PLAIN.
+    /// Starts a PLAIN exchange.
     pub fn plain(user: &str, password: &str) -> Self {
         Self(State::Single(format!("\0{user}\0{password}").into_bytes()))
     }
 
-    /// SCRAM. With `is_token`, `user` is the id of a delegation token and `password` its HMAC in Base64. `nonce` is random, printable,
-    /// without a comma, and used once.
+    /// Starts a SCRAM exchange. With `is_token`, `user` is a delegation token id and `password` its
+    /// Base64 HMAC. `nonce` must be random, printable, comma-free and unique.
     pub fn scram(hash: Hash, user: &str, password: &str, is_token: bool, nonce: &str) -> Self {
         Self(State::ScramNew(scram::client::Login::new(hash, user, password, is_token, nonce)))
     }
 
-    /// OAUTHBEARER.
+    /// Starts an OAUTHBEARER exchange.
     pub fn oauth_bearer(token: &str, extensions: &BTreeMap<String, String>) -> Self {
         let mut message = format!("n,,\x01auth=Bearer {token}\x01");
         for (key, value) in extensions {
@@ -42,12 +42,13 @@ impl ClientExchange {
         Self(State::Single(message.into_bytes()))
     }
 
-    /// Takes the server's last message (nothing at first) and returns the next one to send, or `None` when the login is complete.
+    /// Handles the server's message (initially empty). Returns the next to send, or `None` when
+    /// done.
     pub fn step(&mut self, from_server: &[u8]) -> Result<Option<Vec<u8>>, SaslError> {
         self.step_with(from_server, &LastSalted::default())
     }
 
-    /// As [`Self::step`], for a client that logs in again and again with one password and one mechanism.
+    /// Like [`Self::step`], but reuses the salted password across exchanges.
     pub fn step_with(
         &mut self,
         from_server: &[u8],
@@ -73,7 +74,7 @@ impl ClientExchange {
     }
 }
 
-/// The beginning of what a server says about a refusal.
+/// Converts the start of a server's error text to an error.
 pub(super) fn refusal(text: &[u8]) -> SaslError {
     SaslError::Refused(String::from_utf8_lossy(text).chars().take(256).collect())
 }
@@ -97,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_to_a_token_is_a_refusal() {
+    fn non_empty_oauth_response_is_a_rejection() {
         let extensions = BTreeMap::from([("pool".to_owned(), "7".to_owned())]);
         let mut exchange = ClientExchange::oauth_bearer("a.b.c", &extensions);
         let sent = b"n,,\x01auth=Bearer a.b.c\x01pool=7\x01\x01";

@@ -11,7 +11,7 @@ pub enum Mechanism {
     Plain,
     /// Client and server prove that they know a hash of the password (RFC 7677).
     ScramSha256,
-    /// The same with SHA-512.
+    /// SCRAM with SHA-512.
     ScramSha512,
     /// The client sends a token of an identity provider (RFC 7628).
     OauthBearer,
@@ -20,16 +20,16 @@ pub enum Mechanism {
 }
 
 impl Mechanism {
-    /// Every one.
+    /// All mechanisms.
     pub const ALL: [Self; 5] =
         [Self::Plain, Self::ScramSha256, Self::ScramSha512, Self::OauthBearer, Self::Gssapi];
 
-    /// The mechanism of this name, in any letter case.
+    /// Parses a mechanism name, ignoring case.
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|known| known.name().eq_ignore_ascii_case(name.trim()))
     }
 
-    /// Its name in configs and in the protocol.
+    /// Returns the name used in configs and the protocol.
     pub fn name(self) -> &'static str {
         match self {
             Self::Plain => "PLAIN",
@@ -40,7 +40,7 @@ impl Mechanism {
         }
     }
 
-    /// The hash function, if it is a SCRAM mechanism.
+    /// Returns the hash function of a SCRAM mechanism.
     pub fn scram_hash(self) -> Option<Hash> {
         Hash::ALL.into_iter().find(|hash| hash.mechanism() == self)
     }

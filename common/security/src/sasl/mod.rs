@@ -1,7 +1,7 @@
 //! SASL mechanisms, for clients and for brokers.
 //!
-//! A client steps through a [`ClientExchange`]. A broker steps through a [`ServerExchange`], which asks its [`Accounts`] what
-//! is known of the client's name. The steps of GSSAPI are in the crate `kerberos`.
+//! A client drives a [`ClientExchange`]. A broker drives a [`ServerExchange`], which looks up
+//! credentials in [`Accounts`]. GSSAPI is implemented in the `kerberos` crate.
 
 mod client;
 pub mod jaas;
@@ -15,17 +15,17 @@ pub use client::ClientExchange;
 pub use mechanism::Mechanism;
 pub use server::{Accounts, Continuation, Proved, Refusal, ScramAccount, ServerExchange, Step};
 
-/// Why an exchange has failed. No variant holds a part of a message that can be secret.
+/// Error of a SASL exchange. No variant contains secret data.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum SaslError {
-    /// A message does not have the form that its mechanism prescribes.
+    /// A message is malformed.
     #[error("malformed SASL message: {0}")]
     Malformed(&'static str),
-    /// The client does not know the password, or its name is not known.
+    /// The password is wrong or the user is unknown.
     #[error("the user is not known, or the password is wrong")]
     WrongPassword,
-    /// The client asked to act as somebody else.
+    /// The authorization id differs from the authenticated user.
     #[error("the authorization id is not the authenticated name")]
     OtherAuthorizationId,
     /// The server could not show that it knows the user's credential.

@@ -1,4 +1,4 @@
-//! The broker's half of PLAIN (RFC 4616).
+//! Server side of PLAIN (RFC 4616).
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,7 +14,7 @@ use super::{Accounts, Proved, Refusal, SaslError};
 pub struct Users(BTreeMap<String, Digest>);
 
 impl Users {
-    /// The users that an entry names.
+    /// Reads the users from `entry`.
     pub fn of(entry: &Entry) -> Self {
         let users = entry.options.iter().filter_map(|(key, password)| {
             Some((key.strip_prefix("user_")?.to_owned(), digest(&SHA256, password.as_bytes())))
@@ -22,7 +22,7 @@ impl Users {
         Self(users.collect())
     }
 
-    /// Whether this is the user's password. The time that it takes says nothing about the right one.
+    /// Checks a user's password without leaking it through timing.
     pub fn has_password(&self, user: &str, password: &str) -> bool {
         let given = digest(&SHA256, password.as_bytes());
         let is_right = |known: &Digest| known.as_ref().ct_eq(given.as_ref()).into();
@@ -36,7 +36,7 @@ impl fmt::Debug for Users {
     }
 }
 
-/// Checks a client's only message. Clients show the messages of refusals, so they are Kafka's.
+/// Verifies the client's message. Error texts match Kafka's because clients display them.
 pub(super) fn verify(message: &[u8], accounts: &impl Accounts) -> Result<Proved, Refusal> {
     let message = String::from_utf8_lossy(message);
     let parts: Vec<&str> = message.splitn(4, '\0').collect();

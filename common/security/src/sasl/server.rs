@@ -7,36 +7,37 @@ use super::scram::{Challenge, ClientFirst, Credential, Hash};
 use super::{Mechanism, SaslError, plain};
 use crate::Principal;
 
-/// What a broker knows of those who may log in.
+/// A broker's credential store.
 pub trait Accounts {
-    /// Whether this is the password of a PLAIN user.
+    /// Checks the password of a PLAIN user.
     fn has_password(&self, user: &str, password: &str) -> bool;
-    /// The account of a SCRAM user or of a delegation token; for an unknown name one with [`Credential::decoy`].
+    /// Returns a SCRAM user's or delegation token's account. Unknown names get
+    /// [`Credential::decoy`].
     fn scram(&self, hash: Hash, name: &str, is_token: bool) -> ScramAccount;
-    /// Whom an identity provider's token stands for.
+    /// Validates a bearer token and returns its identity.
     fn bearer(&self, token: &str) -> Result<Proved, TokenError>;
-    /// Answers the first token of a client that logs in by Kerberos.
+    /// Handles a client's initial Kerberos token.
     fn ticket(&self, token: &[u8]) -> Result<Step, Refusal>;
 }
 
-/// The further steps of a mechanism that another crate implements.
+/// Remaining steps of a mechanism implemented in another crate.
 pub trait Continuation: fmt::Debug + Send + Sync {
-    /// Takes the client's next message.
+    /// Handles the client's next message.
     fn step(self: Box<Self>, message: &[u8]) -> Result<Step, Refusal>;
 }
 
-/// Which passwords a SCRAM name has, and who a client is that knows one.
+/// Credentials and identity of a SCRAM account.
 #[derive(Debug)]
 pub struct ScramAccount {
-    /// It gives salt and iterations.
+    /// Primary credential, which supplies the salt and iterations.
     pub credential: Credential,
-    /// Further passwords.
+    /// Other accepted credentials.
     pub others: Vec<Credential>,
-    /// The result of a login.
+    /// Identity granted on success.
     pub proved: Proved,
 }
 
-/// Who a client has shown that it is.
+/// An authenticated identity.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Proved {
     /// For a delegation token, its owner.
@@ -48,33 +49,33 @@ pub struct Proved {
 }
 
 impl Proved {
-    /// A user who knows a password.
+    /// Creates the identity of a password-authenticated user.
     pub fn user(name: &str) -> Self {
         Self { principal: Principal::user(name), is_delegated: false, expires_ms: None }
     }
 }
 
-/// A login that has failed.
+/// An authentication failure.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Refusal {
     /// The name that the client gave, if it got so far.
     pub user: String,
-    /// Why, for the broker's log.
+    /// The cause, for the broker's log.
     pub cause: String,
-    /// The message for the client, where that is more than "invalid credentials".
+    /// Message for the client, if more specific than "invalid credentials".
     pub message: Option<String>,
-    /// Another try can succeed, so the connection ends without an answer.
+    /// Whether a retry may succeed. If so, the connection closes without a response.
     pub is_temporary: bool,
 }
 
 impl Refusal {
-    /// A refusal whose cause the client does not learn.
+    /// Creates a failure whose cause is hidden from the client.
     pub fn new(user: &str, cause: impl fmt::Display) -> Self {
         let user = user.chars().take(256).collect();
         Self { user, cause: cause.to_string(), message: None, is_temporary: false }
     }
 
-    /// The same with a message for the client.
+    /// Sets the message for the client.
     #[must_use]
     pub fn saying(self, message: String) -> Self {
         Self { message: Some(message), ..self }
@@ -88,16 +89,16 @@ impl Refusal {
     }
 }
 
-/// What follows a client's message.
+/// Result of handling a client message.
 #[derive(Debug)]
 pub enum Step {
-    /// The broker sends these bytes, and the exchange goes on.
+    /// Send these bytes and continue the exchange.
     Continue(ServerExchange, Vec<u8>),
-    /// The broker sends these bytes, and the client is logged in.
+    /// Send these bytes. The client is authenticated.
     Complete(Proved, Vec<u8>),
 }
 
-/// One login at a broker.
+/// Server side of a SASL exchange.
 #[derive(Debug)]
 pub struct ServerExchange(State);
 
@@ -118,27 +119,27 @@ enum State {
 }
 
 impl ServerExchange {
-    /// `nonce` is random, printable, without a comma, and used once.
+    /// Starts an exchange. `nonce` must be random, printable, comma-free and unique.
     pub fn new(mechanism: Mechanism, nonce: String) -> Self {
         Self(State::New { mechanism, nonce })
     }
 
-    /// An exchange whose next message goes to `rest`.
+    /// Creates an exchange that delegates the next message to `rest`.
     pub fn continued(rest: Box<dyn Continuation>) -> Self {
         Self(State::Continued(rest))
     }
 
-    /// Whether the next message is the client's first.
+    /// Returns whether no client message has been handled yet.
     pub fn is_new(&self) -> bool {
         matches!(self.0, State::New { .. })
     }
 
-    /// The refusal that is certain already. Many clients leave without acknowledging it.
+    /// Returns the pending failure, if any. Many clients disconnect without acknowledging it.
     pub fn refusal(&self) -> Option<&Refusal> {
         if let State::TokenRefused(refusal) = &self.0 { Some(refusal) } else { None }
     }
 
-    /// Takes the client's next message.
+    /// Handles the client's next message.
     pub fn step(self, message: &[u8], accounts: &impl Accounts) -> Result<Step, Refusal> {
         match self.0 {
             State::New { mechanism: Mechanism::OauthBearer, .. } => bearer(message, accounts),

@@ -1,9 +1,9 @@
-//! Good input with a few random faults: it gets further into a parser than random bytes do.
+//! Random mutations of valid input, which reach deeper into a parser than random bytes.
 
-/// Bytes that mean something in one of the formats: separators, quotes, lengths, tags of DER, the first byte of a longer character.
+/// Significant bytes: separators, quotes, lengths, DER tags and a UTF-8 lead byte.
 const SIGNS: &[u8] = b"\0\x01\n ,;=:.\"'\\/$*-{}[]()09e\x0c\x14\x1e\x30\x7f\x80\x84\xc5\xff";
 
-/// So many damaged copies of `whole`, always the same.
+/// Returns `copies` deterministic mutations of `whole`.
 pub(crate) fn damaged(whole: &[u8], copies: usize) -> impl Iterator<Item = Vec<u8>> {
     let mut random = fastrand::Rng::with_seed(whole.len() as u64);
     (0..copies).map(move |_| {
@@ -25,7 +25,7 @@ fn damage(bytes: &mut Vec<u8>, random: &mut fastrand::Rng) {
         2 => (at..at, bytes[at..end].to_vec()),
         3 => (at..at, vec![sign]),
         4 => (at..at, "ž".into()),
-        // Most keep the length, which a binary format has written down.
+        // Most mutations preserve the length, which binary formats encode.
         _ => (at..end.min(at + 1), vec![sign]),
     };
     bytes.splice(range, new);

@@ -1,4 +1,4 @@
-//! No damaged input makes a parser panic. More of it: the targets in `fuzz`.
+//! Checks that mutated input never makes a parser panic. See also the targets in `fuzz`.
 
 mod damage;
 mod parsers;
@@ -10,7 +10,7 @@ const HEADER: &str = r#"{"alg":"none","kid":"1"}"#;
 const CLAIMS: &str =
     r#"{"sub":"ann","scope":["read"],"iat":1.5,"nbf":-9e18,"exp":9223372036854775807}"#;
 
-/// The whole input is accepted, and not every damaged copy is.
+/// Asserts that `whole` is accepted and that at least one mutation is rejected.
 fn survives(parser: fn(&[u8]) -> bool, whole: &str, copies: usize) {
     assert!(parser(whole.as_bytes()), "{whole}");
     let accepted = damage::damaged(whole.as_bytes(), copies).filter(|copy| parser(copy)).count();
@@ -18,7 +18,7 @@ fn survives(parser: fn(&[u8]) -> bool, whole: &str, copies: usize) {
 }
 
 #[test]
-fn no_message_of_a_client_panics() {
+fn client_messages_never_panic() {
     let token = format!("{}.{}.", BASE64.encode(HEADER), BASE64.encode(CLAIMS));
     let proof = "dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=";
     for whole in [
@@ -31,7 +31,7 @@ fn no_message_of_a_client_panics() {
 }
 
 #[test]
-fn no_message_of_a_broker_panics() {
+fn broker_messages_never_panic() {
     survives(parsers::broker_messages, "r=abcdef,s=c2FsdA==,i=4096\nv=AAAA", 200);
 }
 

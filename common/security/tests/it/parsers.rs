@@ -1,5 +1,5 @@
-//! Each parser, given any bytes. The tests beside this file and the targets in `fuzz` call the same functions. Each returns whether
-//! the input was accepted.
+//! Parser entry points shared by these tests and the `fuzz` targets. Each returns whether the input
+//! was accepted.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD as BASE64;
@@ -34,7 +34,7 @@ impl Accounts for Ann {
         rules.check(token, NOW_MS)
     }
 
-    /// The crate `kerberos` reads tickets, and has tests of its own.
+    /// Ticket parsing is tested in the `kerberos` crate.
     fn ticket(&self, _: &[u8]) -> Result<Step, Refusal> {
         Err(Refusal::new("", "Ann has no Kerberos principal"))
     }
@@ -44,8 +44,8 @@ fn lines(data: &[u8]) -> impl Iterator<Item = &[u8]> {
     data.split(|byte| *byte == b'\n')
 }
 
-/// A client's messages, one a line, to a broker with each mechanism. Nobody logs in by SCRAM, and only Ann by PLAIN. A SCRAM
-/// exchange counts as accepted if its first message is.
+/// Feeds client messages, one per line, to each mechanism. SCRAM must never authenticate, and PLAIN
+/// only as Ann. SCRAM input counts as accepted if its first message parses.
 pub(crate) fn client_messages(data: &[u8]) -> bool {
     let is_accepted = |mechanism: &Mechanism| {
         let mut exchange = ServerExchange::new(*mechanism, "def".to_owned());
@@ -57,7 +57,7 @@ pub(crate) fn client_messages(data: &[u8]) -> bool {
                     assert!(mechanism.scram_hash().is_none());
                     return true;
                 }
-                // A refusal has the name if the first message was read.
+                // The error has a user name if the first message was parsed.
                 Err(refusal) => {
                     return mechanism.scram_hash().is_some() && !refusal.user.is_empty();
                 }
@@ -68,8 +68,8 @@ pub(crate) fn client_messages(data: &[u8]) -> bool {
     Mechanism::ALL.into_iter().filter(is_accepted).count() > 0
 }
 
-/// A broker's messages, one a line, to a SCRAM client. No broker proves that it knows the password; it is accepted if the client
-/// answers the first message.
+/// Feeds broker messages, one per line, to a SCRAM client, which must never complete. Input counts
+/// as accepted if the client answers the first message.
 pub(crate) fn broker_messages(data: &[u8]) -> bool {
     let mut exchange = ClientExchange::scram(Hash::Sha256, "ann", "pw", false, "abc");
     assert!(exchange.step(b"").is_ok());
@@ -77,13 +77,14 @@ pub(crate) fn broker_messages(data: &[u8]) -> bool {
     answers.inspect(|answer| assert!(answer.is_some())).count() > 0
 }
 
-/// A token's header, and its claims on the next line, which are put into Base64 here.
+/// Builds a token from a header line and a claims line, and parses it.
 pub(crate) fn token(data: &[u8]) -> bool {
     let parts: Vec<String> = lines(data).map(|part| BASE64.encode(part)).collect();
     Ann.bearer(&format!("{}.", parts.join("."))).is_ok()
 }
 
-/// A JWKS document. None of its keys accepts a signature that is made up; it is accepted if one was tried.
+/// Parses a JWKS document, which must reject a forged signature. Counts as accepted if a key was
+/// tried.
 pub(crate) fn key_set(data: &[u8]) -> bool {
     let Ok(keys) = KeySet::parse(data) else { return false };
     let subject_claim = "sub".to_owned();
@@ -102,7 +103,7 @@ pub(crate) fn key_set(data: &[u8]) -> bool {
         > 0
 }
 
-/// `sasl.jaas.config`, or a JAAS file. An entry that was read is written so that it is read again.
+/// Parses `sasl.jaas.config` or a JAAS file. Parsed entries must round-trip.
 pub(crate) fn jaas_text(data: &[u8]) -> bool {
     let text = String::from_utf8_lossy(data);
     let of_file = jaas::parse_file(&text).unwrap_or_default().into_values().flatten();
@@ -118,7 +119,6 @@ pub(crate) fn mapping_rules(data: &[u8]) -> bool {
     rules.parse::<MappingRules>().is_ok_and(|rules| rules.name_of(subject).is_some())
 }
 
-/// `sasl.scram.initial.users`.
 pub(crate) fn initial_users(data: &[u8]) -> bool {
     InitialUser::parse_list(&String::from_utf8_lossy(data)).is_ok()
 }

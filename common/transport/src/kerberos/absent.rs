@@ -1,4 +1,4 @@
-//! SASL/GSSAPI in a program that was built without the feature `kerberos`: every setting is refused.
+//! SASL/GSSAPI stub for builds without the `kerberos` feature. Rejects all settings.
 
 use std::time::Duration;
 
@@ -8,15 +8,15 @@ use crate::{ConnectError, LoginChannel, Properties, SettingsError};
 
 const REASON: &str = "GSSAPI (Kerberos) needs the feature `kerberos`: use the image, or build with `--features kerberos`";
 
-/// Why this program has no Kerberos, if it has none.
+/// Reason that Kerberos is unavailable in this build, if it is.
 pub const MISSING: Option<&str> = Some(REASON);
 
-/// There is none.
+/// Uninhabited placeholder.
 #[derive(Debug)]
 pub enum Acceptor {}
 
 impl Acceptor {
-    /// Fails, and names the feature.
+    /// Returns an error that names the missing feature.
     pub fn new(_: &Properties, _: &[&str]) -> Result<Self, SettingsError> {
         Err(SettingsError::new("sasl.enabled.mechanisms", REASON))
     }

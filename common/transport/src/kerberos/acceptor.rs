@@ -10,10 +10,10 @@ use security::short_names::ShortNames;
 use super::files::Files;
 use crate::{Properties, SettingsError};
 
-/// One for the process: a token that one listener has seen is valid at all that have the same principal.
+/// Process-wide, because a token is valid on every listener with the same principal.
 static REPLAYS: LazyLock<Mutex<Replays>> = LazyLock::new(Mutex::default);
 
-/// Checks the tickets of clients. It never asks a KDC.
+/// Validates client tickets without contacting a KDC.
 #[derive(Debug)]
 pub struct Acceptor {
     files: Files,
@@ -21,7 +21,7 @@ pub struct Acceptor {
 }
 
 impl Acceptor {
-    /// From the options of the JAAS entry, and the items of `sasl.kerberos.principal.to.local.rules`.
+    /// Creates an acceptor from JAAS options and `sasl.kerberos.principal.to.local.rules`.
     pub fn new(options: &Properties, rules: &[&str]) -> Result<Self, SettingsError> {
         let files = Files::new(options)?;
         let realm = files.conf.default_realm();
@@ -35,7 +35,7 @@ impl Acceptor {
         Ok(Self { files, names })
     }
 
-    /// Takes a client's first token.
+    /// Validates a client's initial token.
     pub fn accept(&self, token: &[u8], now_ms: i64) -> Result<Step, Refusal> {
         let keytab = self.files.keytab.get();
         let service = Service { keytab: &keytab, names: &self.names, skew: self.files.conf.skew() };

@@ -15,25 +15,26 @@ use crate::settings::value;
 use crate::{ConnectError, LoginChannel, Properties, SettingsError};
 
 const SERVICE: &str = "sasl.kerberos.service.name";
-/// So many microseconds pass before a refused key is tried again: a KDC locks a principal out that fails often.
+/// Backoff in microseconds after a rejected key, because KDCs lock out principals that fail
+/// repeatedly.
 const REFUSAL_KEPT: i64 = 30_000_000;
 
 pub(crate) struct Client {
     files: Files,
     service: String,
-    /// Locked while a KDC is asked, so that many connections make one request.
+    /// Locked during a KDC request, so that connections share one request.
     kdcs: tokio::sync::Mutex<Kdcs>,
     tickets: parking_lot::Mutex<Tickets<Ticket>>,
 }
 
 struct Kdcs {
     addresses: Vec<String>,
-    /// Why they have refused the client, and until when they are not asked again.
+    /// The last rejection and the end of its backoff.
     refusal: Option<(KerberosError, i64)>,
 }
 
 impl Client {
-    /// From a client's keys, and the options of its JAAS entry.
+    /// Creates a client from its properties and JAAS options.
     pub(crate) fn new(
         properties: &Properties,
         options: &Properties,
@@ -57,7 +58,7 @@ impl Client {
         Ok(Self { files, service, kdcs, tickets: Tickets::new().into() })
     }
 
-    /// Logs in to the broker at `host`, and returns how long the session lasts.
+    /// Authenticates to the broker at `host` and returns the session lifetime.
     pub(crate) async fn log_in(
         &self,
         channel: &mut impl LoginChannel,
@@ -75,7 +76,7 @@ impl Client {
         if let Some(ticket) = self.tickets.lock().fresh(host, now()) {
             return Ok(ticket);
         }
-        // Before any wait: the caller may give up during it.
+        // Done before any await, because the caller may cancel.
         let old = self.tickets.lock().postpone_renewal(host, now());
         let mut kdcs = self.kdcs.lock().await;
         if old.is_none()

@@ -14,7 +14,7 @@ const KEYTAB: &str = "keyTab";
 const PRINCIPAL: &str = "principal";
 const CONF_OPTION: &str = "-Djava.security.krb5.conf=";
 const SYSTEM_CONF: &str = "/etc/krb5.conf";
-/// So many files of a configuration are read at most.
+/// Maximum number of config files, counting includes.
 const MAX_CONF_FILES: usize = 100;
 
 #[derive(Debug)]
@@ -52,7 +52,8 @@ fn keytab(source: &Properties) -> Result<Keytab, SettingsError> {
     Keytab::parse(&bytes, name).map_err(|error| wrong(error.to_string()))
 }
 
-/// The file that Kafka's start script would be given, or else those of MIT's variable, or else the system's if it exists.
+/// Loads the config file given as for Kafka's start script, falling back to MIT's environment
+/// variable and then the system default.
 fn conf() -> io::Result<Conf> {
     let java = std::env::var("KAFKA_OPTS").unwrap_or_default();
     let java = java.split_whitespace().rev().find_map(|option| option.strip_prefix(CONF_OPTION));
@@ -66,7 +67,7 @@ fn conf() -> io::Result<Conf> {
     Ok(Conf::parse(&text))
 }
 
-/// Appends a file, with the files that it includes in their places.
+/// Appends a file, expanding its includes in place.
 fn append(path: &str, text: &mut String, left: &mut usize) -> io::Result<()> {
     let named = |error: io::Error| io::Error::other(format!("{path}: {error}"));
     *left = left.checked_sub(1).ok_or_else(|| named(io::Error::other("too many includes")))?;
@@ -87,7 +88,7 @@ fn append(path: &str, text: &mut String, left: &mut usize) -> io::Result<()> {
     Ok(())
 }
 
-/// Those that MIT's library reads: not hidden files, nor an editor's copies.
+/// Lists the files that MIT's library would read, skipping hidden files and editor backups.
 fn files_of(folder: &str) -> io::Result<Vec<String>> {
     let mut files = Vec::new();
     for entry in std::fs::read_dir(folder)? {

@@ -6,11 +6,11 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// So long one KDC may take before the next is asked.
+/// Timeout per KDC.
 const TIMEOUT: Duration = Duration::from_secs(3);
 const MAX_REPLY_BYTES: u32 = 128 * 1024;
 
-/// The reply of the first KDC that gives one. That KDC is first from then on.
+/// Returns the reply of the first KDC that responds, and moves that KDC to the front.
 pub(super) async fn ask(kdcs: &mut [String], request: &[u8]) -> io::Result<Vec<u8>> {
     let mut failures = Vec::new();
     for _ in 0..kdcs.len() {
@@ -63,7 +63,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_unavailable_kdc_is_passed_over_and_a_refusal_is_an_answer() {
+    async fn skips_unavailable_kdc_and_returns_rejection() {
         let mut kdcs = [kdc_that_replies(error(29)).await, kdc_that_replies(error(6)).await];
         let second = kdcs[1].clone();
         assert_eq!(ask(&mut kdcs, b"").await.unwrap(), error(6));

@@ -1,4 +1,4 @@
-//! The files, the sockets and the clock of SASL/GSSAPI. The crate `kerberos` decides.
+//! I/O and clock access for SASL/GSSAPI. The logic is in the `kerberos` crate.
 
 mod acceptor;
 mod client;
@@ -11,10 +11,10 @@ use std::time::{SystemTime, UNIX_EPOCH};
 pub use acceptor::Acceptor;
 pub(crate) use client::Client;
 
-/// Why this program has no Kerberos, if it has none.
+/// Reason that Kerberos is unavailable in this build, if it is.
 pub const MISSING: Option<&str> = None;
 
-/// In microseconds since 1970.
+/// Returns microseconds since the Unix epoch.
 fn now() -> i64 {
     let elapsed = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(elapsed.as_micros()).unwrap_or(0)

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 const MAX_TICKETS: usize = 1024;
-/// From one attempt at a renewal to the next.
+/// Interval between renewal attempts, in microseconds.
 const RENEWAL_RETRY: i64 = 60_000_000;
 
 pub(super) struct Tickets<T>(BTreeMap<String, Kept<T>>);
@@ -19,7 +19,7 @@ impl<T: Clone> Tickets<T> {
         Self(BTreeMap::new())
     }
 
-    /// It is renewed after 80 % of its life.
+    /// Caches a ticket, to be renewed after 80% of its lifetime.
     pub(super) fn keep(&mut self, host: &str, ticket: T, ends: i64, now: i64) {
         if self.0.len() >= MAX_TICKETS {
             self.0.pop_first();
@@ -27,12 +27,12 @@ impl<T: Clone> Tickets<T> {
         self.0.insert(host.to_owned(), Kept { ticket, renewal: now + (ends - now) / 5 * 4, ends });
     }
 
-    /// The host's ticket, unless it is time to ask for the next.
+    /// Returns the host's ticket unless renewal is due.
     pub(super) fn fresh(&self, host: &str, now: i64) -> Option<T> {
         self.0.get(host).filter(|kept| now < kept.renewal).map(|kept| kept.ticket.clone())
     }
 
-    /// The host's ticket, unless it has expired. It counts as fresh until the next attempt at a renewal.
+    /// Returns the host's unexpired ticket and treats it as fresh until the next renewal attempt.
     pub(super) fn postpone_renewal(&mut self, host: &str, now: i64) -> Option<T> {
         let kept = self.0.get_mut(host).filter(|kept| now < kept.ends)?;
         kept.renewal = kept.ends.min(now + RENEWAL_RETRY);
@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_ticket_is_used_to_its_end_while_no_renewal_returns() {
+    fn uses_ticket_until_expiry_while_renewal_hangs() {
         let (mut tickets, minutes) = (Tickets::new(), |count: i64| count * RENEWAL_RETRY);
         tickets.keep("host", (), minutes(10), 0);
         assert_eq!(tickets.fresh("host", minutes(7)), Some(()));

@@ -12,7 +12,7 @@ use super::JAAS;
 use crate::settings::{flag, value};
 use crate::{ConnectError, Properties, SettingsError, http};
 
-/// Shorter than a client's time for a connection, so that the cause is reported.
+/// Shorter than the client's connect timeout, so that the real cause is reported.
 const TIMEOUT: Duration = Duration::from_secs(8);
 const MAX_ANSWER_BYTES: usize = 256 * 1024;
 
@@ -53,7 +53,7 @@ impl Endpoint {
         })
     }
 
-    /// A token, and how long the provider says that it lasts.
+    /// Fetches a token and its reported lifetime.
     pub(super) async fn fetch(&self) -> Result<(String, Option<Duration>), ConnectError> {
         let failed = |why: String, refused| {
             let origin = self.url.origin().ascii_serialization();

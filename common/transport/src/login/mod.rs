@@ -1,4 +1,4 @@
-//! A client's login by SASL.
+//! Client-side SASL authentication.
 
 mod endpoint;
 mod token;
@@ -78,7 +78,7 @@ impl Login {
         Self { mechanism: Mechanism::OauthBearer, credentials, salted: Arc::default() }
     }
 
-    /// Logs in to the broker at `host`, and returns how long the session lasts.
+    /// Authenticates to the broker at `host` and returns the session lifetime.
     pub(crate) async fn run(
         &self,
         channel: &mut impl LoginChannel,
@@ -131,7 +131,8 @@ impl Login {
     }
 }
 
-/// Kafka's default is GSSAPI. With the entry of another module, the key has rather been forgotten.
+/// Returns the mechanism. Kafka's default is GSSAPI, but with another login module the key was
+/// probably omitted by mistake.
 fn mechanism(
     properties: &Properties,
     entry: Option<&jaas::Entry>,

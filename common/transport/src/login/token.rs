@@ -13,17 +13,17 @@ use crate::store::read_limited;
 use crate::{ConnectError, Properties, SettingsError};
 
 const URL: &str = "sasl.oauthbearer.token.endpoint.url";
-/// A token is replaced after this part of its life.
+/// Fraction of its lifetime after which a token is refreshed.
 const USED_PART: f64 = 0.8;
-/// How long a token is kept that does not say when it ends, and how long at most.
+/// Default and maximum token lifetime.
 const LIFETIMES: (Duration, Duration) = (Duration::from_secs(60), Duration::from_hours(24));
-/// The provider is not asked again sooner because a broker refuses its tokens.
+/// Minimum interval between refreshes caused by broker rejections.
 const AFTER_REFUSAL: Duration = Duration::from_secs(1);
 
 pub(super) enum Tokens {
     /// Read at each login.
     File(String),
-    /// Logins at the same time share one request.
+    /// Concurrent logins share one request.
     Provider(Box<Endpoint>, Mutex<Option<Kept>>),
 }
 
@@ -78,7 +78,7 @@ impl Tokens {
         }
     }
 
-    /// A broker has refused the token: a new one may be better.
+    /// Schedules a refresh after a broker rejects the token.
     pub(super) async fn refused(&self) {
         if let Self::Provider(_, kept) = self
             && let Some(kept) = kept.lock().await.as_mut()
@@ -92,7 +92,7 @@ fn from_file(path: &str) -> Result<String, ConnectError> {
     let wrong = |why: &str| ConnectError::Token { reason: format!("{path}: {why}"), refused: true };
     let bytes = read_limited(path).map_err(|error| wrong(&error.to_string()))?;
     let token = String::from_utf8_lossy(&bytes).trim().to_owned();
-    // Whatever else a file holds is not sent to a broker.
+    // Never send non-JWT file contents to a broker.
     claims(&token).map(|_| token).ok_or_else(|| wrong("it holds no JWT"))
 }
 
@@ -101,7 +101,7 @@ fn claims(token: &str) -> Option<serde_json::Value> {
     serde_json::from_slice(&URL_SAFE_NO_PAD.decode(payload).ok()?).ok()
 }
 
-/// By the claim `exp` of a JWT.
+/// Returns a JWT's remaining lifetime from its `exp` claim.
 fn time_left(token: &str) -> Option<Duration> {
     let end = Duration::try_from_secs_f64(claims(token)?.get("exp")?.as_f64()?).ok()?;
     end.checked_sub(SystemTime::now().duration_since(UNIX_EPOCH).ok()?)

@@ -1,4 +1,4 @@
-//! The two requests of a login.
+//! SaslHandshake and SaslAuthenticate requests.
 
 use std::io;
 use std::time::Duration;
@@ -11,21 +11,21 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::{ConnectError, Stream};
 
-/// Of both requests; brokers have it since Kafka 2.2.
+/// Version of both requests, supported since Kafka 2.2.
 const VERSION: i16 = 1;
-/// The longest answer, as Kafka's `sasl.server.max.receive.size`.
+/// Maximum response size, matching Kafka's `sasl.server.max.receive.size`.
 const MAX_ANSWER_BYTES: usize = 512 * 1024;
 
 /// The correlation id of a login's requests.
 pub const LOGIN_CORRELATION_ID: i32 = -1;
 
-/// What carries the requests of a login.
+/// Transport for authentication requests.
 pub trait LoginChannel: Send {
-    /// Sends a frame with its length, and returns the answer's frame without its length.
+    /// Sends a length-prefixed frame and returns the response without its prefix.
     fn round_trip(&mut self, request: Bytes) -> impl Future<Output = io::Result<Bytes>> + Send;
 }
 
-/// For a connection on which no other request waits for its answer.
+/// Requires that no other request is in flight.
 impl LoginChannel for Stream {
     async fn round_trip(&mut self, request: Bytes) -> io::Result<Bytes> {
         self.write_all(&request).await?;
@@ -56,7 +56,7 @@ pub(crate) async fn handshake(
     })
 }
 
-/// The broker's next message, and the lifetime of the session.
+/// Sends SaslAuthenticate and returns the broker's message and the session lifetime.
 pub(crate) async fn authenticate(
     channel: &mut impl LoginChannel,
     message: Vec<u8>,

@@ -11,7 +11,7 @@ pub(super) const MAGIC: [u8; 4] = [0xfe, 0xed, 0xfe, 0xed];
 const VERSION: u32 = 2;
 const KEY_ENTRY: u32 = 1;
 const CERTIFICATE_ENTRY: u32 = 2;
-/// What the format puts between the password and the list.
+/// Constant hashed between the password and the entries.
 const DIGEST_SALT: &[u8] = b"Mighty Aphrodite";
 
 pub(super) fn read(bytes: &[u8], passwords: Passwords<'_>) -> Result<Contents, StoreError> {
@@ -34,7 +34,7 @@ pub(super) fn read(bytes: &[u8], passwords: Passwords<'_>) -> Result<Contents, S
 struct Reader<'a>(&'a [u8]);
 
 impl<'a> Reader<'a> {
-    /// The certificates, and the first key, still encrypted.
+    /// Reads the certificates and the first key, still encrypted.
     fn entries(&mut self) -> Option<(Contents, Option<&'a [u8]>)> {
         let (mut contents, mut first_key) = (Contents::default(), None);
         self.take(MAGIC.len())?;
@@ -83,7 +83,8 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// A key is stored as a salt, its bytes XOR a chain of digests that begins with the salt, and a digest of its bytes.
+/// A key is stored as a salt, its bytes XOR a chain of digests that begins with the salt, and a
+/// digest of its bytes.
 fn decrypt(entry: &[u8], password: &str) -> Option<Vec<u8>> {
     let (_, info) = parse_der(entry).ok()?;
     let stored = info.as_sequence().ok()?.get(1)?.as_slice().ok()?;

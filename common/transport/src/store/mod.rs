@@ -1,4 +1,5 @@
-//! Key and trust stores: PEM, PKCS#12 and JKS. As in Java, a store is recognised by its content, whatever its `type` key says.
+//! Key and trust stores: PEM, PKCS#12 and JKS. As in Java, a store is recognised by its content,
+//! whatever its `type` key says.
 
 mod jks;
 mod pem;
@@ -16,7 +17,7 @@ pub(crate) use source::{Source, read_limited};
 
 const KEY_STORE: &str = "ssl.keystore.location";
 const TRUST_STORE: &str = "ssl.truststore.location";
-// librdkafka's names for PEM files of their own, as a Secret of Kubernetes has them.
+// librdkafka's keys for separate PEM files, as found in a Kubernetes Secret.
 const KEY_FILE: &str = "ssl.key.location";
 const CHAIN_FILE: &str = "ssl.certificate.location";
 const AUTHORITY_FILE: &str = "ssl.ca.location";
@@ -28,7 +29,6 @@ pub(crate) const FILE_KEYS: [&str; 5] =
 
 type Certificates = Vec<CertificateDer<'static>>;
 
-/// What a store holds.
 #[derive(Default)]
 struct Contents {
     /// The first key.
@@ -38,7 +38,6 @@ struct Contents {
     trusted: Certificates,
 }
 
-/// What opens a store.
 #[derive(Clone, Copy)]
 struct Passwords<'a> {
     store: Option<&'a str>,
@@ -47,7 +46,6 @@ struct Passwords<'a> {
     wants_key: bool,
 }
 
-/// Why a store cannot be read.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 enum StoreError {
     #[error("it is neither PEM nor PKCS#12 nor JKS")]
@@ -62,7 +60,7 @@ enum StoreError {
     Malformed(&'static str, String),
 }
 
-/// The key and the certificates that this side shows, if it has any.
+/// Loads the local key and certificate chain, if configured.
 pub(crate) fn own_key(properties: &Properties) -> Result<Option<Arc<CertifiedKey>>, SettingsError> {
     let key = Source::one_of(properties, "ssl.keystore.key", &[KEY_STORE, KEY_FILE])?;
     let chain = Source::one_of(properties, CHAIN, &[CHAIN_FILE])?;
@@ -92,7 +90,7 @@ pub(crate) fn own_key(properties: &Properties) -> Result<Option<Arc<CertifiedKey
     Ok(Some(Arc::new(CertifiedKey::new(contents.chain, key))))
 }
 
-/// The certificates of the trust store, if there is one.
+/// Loads the trust store's certificates, if configured.
 pub(crate) fn trusted(
     properties: &Properties,
 ) -> Result<Option<(Source<'_>, Certificates)>, SettingsError> {

@@ -1,4 +1,5 @@
-//! PEM. Line ends do not matter: a properties file turns them into blanks, or drops them.
+//! PEM parsing. Line breaks are ignored because properties files drop them or turn them into
+//! spaces.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;

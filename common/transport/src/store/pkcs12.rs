@@ -16,7 +16,7 @@ pub(super) fn read(bytes: &[u8], passwords: Passwords<'_>) -> Result<Contents, S
         other => StoreError::Malformed("PKCS#12", other.to_string()),
     })?;
     let der = |bag: &CertificateBag| CertificateDer::from(bag.cert.as_der().to_vec());
-    // As in Java, the authorities in a key's chain are not trusted for being there.
+    // As in Java, CAs in a key's chain are not implicitly trusted.
     let is_trusted =
         |bag: &&CertificateBag| keys.is_empty() || bag.trusted || bag.local_key_id.is_some();
     let trusted = certs.iter().filter(is_trusted).map(der).collect();

@@ -6,7 +6,6 @@ use std::io::{self, Read};
 
 use crate::settings::{Properties, SettingsError, value};
 
-/// The longest file that is read.
 const MAX_FILE_BYTES: u64 = 4 << 20;
 
 #[derive(Clone, Copy)]
@@ -17,7 +16,7 @@ pub(crate) struct Source<'a> {
 }
 
 impl<'a> Source<'a> {
-    /// The one that is given among a key with the text itself and keys with a file's name.
+    /// Returns the configured source among an inline key and file keys.
     pub(super) fn one_of(
         properties: &'a Properties,
         inline: &'static str,
@@ -43,7 +42,7 @@ impl<'a> Source<'a> {
         }
     }
 
-    /// An error that names the key and the file. PEM that was put in the place of a file's name is not shown.
+    /// Creates an error that names the key and file. Hides PEM text mistakenly given as a path.
     pub(crate) fn error(&self, reason: impl Display) -> SettingsError {
         if self.is_file && !self.value.contains(super::pem::BEGIN) {
             SettingsError::new(self.key, format!("{}: {reason}", self.value))
@@ -53,9 +52,9 @@ impl<'a> Source<'a> {
     }
 }
 
-/// The content of a file of keys, certificates or a token.
+/// Reads a key, certificate or token file, with a size limit.
 pub(crate) fn read_limited(path: &str) -> io::Result<Vec<u8>> {
-    // A pipe could block for ever, and could not be read again.
+    // A pipe could block indefinitely and cannot be reread.
     if !std::fs::metadata(path)?.is_file() {
         return Err(io::Error::other("it is not a regular file"));
     }

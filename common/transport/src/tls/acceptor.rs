@@ -24,12 +24,14 @@ use crate::{Stream, store};
 
 const CLIENT_AUTH: &str = "ssl.client.auth";
 const RULES: &str = "ssl.principal.mapping.rules";
-/// The first byte of a TLS handshake. A Kafka request that began with it would be longer than 369 MB.
+/// The first byte of a TLS handshake. A Kafka request that began with it would be longer than 369
+/// MB.
 const HANDSHAKE_RECORD: u8 = 0x16;
-/// How long, and for how many bytes, a refused client is still read.
+/// Time and byte limits for draining a rejected client.
 const LINGER: (Duration, u64) = (Duration::from_millis(250), 64 * 1024);
 
-/// Accepts TLS connections. Clones share the certificates, which are read again when their files change.
+/// Accepts TLS connections. Clones share the certificates, which are read again when their files
+/// change.
 #[derive(Debug, Clone)]
 pub struct Acceptor {
     config: Arc<Reloading<ServerConfig>>,
@@ -43,21 +45,21 @@ pub struct Acceptor {
 pub struct Accepted {
     /// Plain only with `ssl.allow.plaintext=true`.
     pub stream: Stream,
-    /// Whom the client's certificate stands for, if it showed one.
+    /// Principal of the client certificate, if one was presented.
     pub principal: Option<Principal>,
 }
 
-/// Why a connection was not accepted.
+/// Error accepting a connection.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum HandshakeError {
-    /// The connection ended, as that of a probe does.
+    /// The connection closed, as a TCP probe's does.
     #[error("the connection ended during the TLS handshake: {0}")]
     Io(#[from] io::Error),
-    /// One side refused the other's certificate or algorithms, or the client does not speak TLS.
+    /// One side rejected the other's certificate or algorithms, or the client does not use TLS.
     #[error("the TLS handshake failed: {0}")]
     Refused(String),
-    /// The certificate is trusted, but stands for nobody.
+    /// The certificate is trusted but matches no mapping rule.
     #[error("no rule of ssl.principal.mapping.rules matches {0:?}")]
     NoRule(String),
 }
@@ -73,14 +75,14 @@ impl Acceptor {
         })
     }
 
-    /// Whether it also accepts connections without TLS.
+    /// Returns whether plaintext connections are also accepted.
     pub fn allows_plaintext(&self) -> bool {
         self.allows_plaintext
     }
 
-    /// Does the handshake. The caller limits the time.
+    /// Performs the handshake. The caller must apply a timeout.
     pub async fn accept(&self, socket: TcpStream) -> Result<Accepted, HandshakeError> {
-        // Also without plaintext: a connection that stays silent takes no memory for TLS.
+        // Wait for a byte even if plaintext is off, so that idle connections allocate no TLS state.
         let mut first = [0];
         if socket.peek(&mut first).await? == 0 {
             return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
@@ -88,7 +90,7 @@ impl Acceptor {
         if first != [HANDSHAKE_RECORD] && self.allows_plaintext {
             return Ok(Accepted { stream: socket.into(), principal: None });
         }
-        // Boxed, so that the caller's task does not keep the room for it.
+        // Boxed to keep the caller's future small.
         Box::pin(self.handshake(ReadAhead::new(socket))).await
     }
 
@@ -116,7 +118,7 @@ impl Acceptor {
     }
 }
 
-/// Closing a socket with unread bytes resets it, and the client may then miss the alert that says why it was refused.
+/// Drains the socket. Closing with unread data sends a reset, which could discard the TLS alert.
 async fn linger(mut socket: ReadAhead) {
     let drain = async {
         socket.shutdown().await?;
@@ -133,7 +135,7 @@ fn server_config(properties: &Properties) -> Result<ServerConfig, SettingsError>
         .with_client_cert_verifier(client_verifier(properties)?)
         .with_cert_resolver(Arc::new(SingleCertAndKey::from(key)));
     config.ignore_client_order = true;
-    // No session is resumed: each connection shows a certificate that is valid now.
+    // Disable resumption, so that each connection presents a currently valid certificate.
     config.session_storage = Arc::new(NoServerSessionStorage {});
     config.send_tls13_tickets = 0;
     Ok(config)

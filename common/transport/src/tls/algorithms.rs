@@ -12,7 +12,7 @@ use crate::settings::{Properties, SettingsError, list, value};
 const SUITES: &str = "ssl.cipher.suites";
 const PROTOCOLS: &str = "ssl.enabled.protocols";
 
-/// All that we have, the cheapest per byte first.
+/// Returns the supported suites, cheapest per byte first.
 fn preferred() -> [SupportedCipherSuite; 9] {
     [
         cipher_suite::TLS13_AES_128_GCM_SHA256,
@@ -31,7 +31,7 @@ fn java_name(suite: &SupportedCipherSuite) -> String {
     suite.suite().as_str().unwrap_or_default().replace("TLS13_", "TLS_")
 }
 
-/// The beginning of a client's or a server's configuration. Names that we lack are left out as long as another one remains.
+/// Starts a client or server config. Unsupported names are ignored if a supported one remains.
 pub(super) fn choose<S: ConfigSide>(
     properties: &Properties,
     builder: fn(Arc<CryptoProvider>) -> ConfigBuilder<S, WantsVersions>,

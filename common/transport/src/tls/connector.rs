@@ -18,7 +18,7 @@ use crate::{ConnectError, Stream, store};
 
 const HOST_CHECK: &str = "ssl.endpoint.identification.algorithm";
 
-/// A configuration that follows the changes of its files by itself.
+/// Builds a config that reloads changed files automatically.
 pub(crate) fn client_config(properties: &Properties) -> Result<ClientConfig, SettingsError> {
     let checks_host = match properties.get(HOST_CHECK).map_or("https", |name| name.trim()) {
         "" => false,
@@ -32,7 +32,7 @@ pub(crate) fn client_config(properties: &Properties) -> Result<ClientConfig, Set
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier))
         .with_client_cert_resolver(Arc::new(OwnKey(Reloading::new(properties, store::own_key)?)));
-    // A resumed session would keep the certificates of the one before.
+    // A resumed session would keep the old certificates.
     config.resumption = Resumption::disabled();
     Ok(config)
 }

@@ -10,14 +10,14 @@ use tokio::net::TcpStream;
 /// Bytes that one system call may read.
 const AHEAD_BYTES: usize = 128 * 1024;
 
-/// A socket that is read in large pieces while much arrives. It holds no buffer while it waits.
+/// A socket with adaptive read-ahead. It holds no buffer while idle.
 #[derive(Debug)]
 pub(crate) struct ReadAhead {
     socket: TcpStream,
     buffer: Vec<u8>,
-    /// How much of the buffer was handed on.
+    /// Bytes of the buffer already consumed.
     taken: usize,
-    /// The last read of the socket got all that it asked for.
+    /// Whether the last read filled its buffer.
     more_expected: bool,
 }
 

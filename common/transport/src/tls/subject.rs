@@ -5,7 +5,7 @@ use x509_parser::extensions::GeneralName;
 use x509_parser::parse_x509_certificate;
 use x509_parser::x509::AttributeTypeAndValue;
 
-/// The attributes that RFC 2253 has a word for.
+/// Attributes with an RFC 2253 keyword.
 const KEYWORDS: [(&str, &str); 9] = [
     ("2.5.4.3", "CN"),
     ("2.5.4.6", "C"),
@@ -18,7 +18,7 @@ const KEYWORDS: [(&str, &str); 9] = [
     ("0.9.2342.19200300.100.1.25", "DC"),
 ];
 
-/// The subject in the form of RFC 2253, as `X500Principal.getName()` writes it.
+/// Formats the subject in RFC 2253 form, like `X500Principal.getName()`.
 pub(super) fn distinguished_name(certificate: &[u8]) -> Option<String> {
     let (_, certificate) = parse_x509_certificate(certificate).ok()?;
     let mut parts = Vec::new();
@@ -29,7 +29,8 @@ pub(super) fn distinguished_name(certificate: &[u8]) -> Option<String> {
     Some(parts.join(","))
 }
 
-/// Whether the certificate has no DNS names and its common name is this host, which Java accepts in their place.
+/// Returns whether the certificate has no DNS names and its CN is `host`, a fallback that Java
+/// accepts.
 pub(super) fn common_name_is(certificate: &[u8], host: &str) -> bool {
     let Ok((_, certificate)) = parse_x509_certificate(certificate) else { return false };
     let Ok(others) = certificate.subject_alternative_name() else { return false };

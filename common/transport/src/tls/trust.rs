@@ -11,7 +11,7 @@ use super::version_one::VersionOne;
 use crate::settings::{Properties, SettingsError};
 use crate::store;
 
-/// The system's authorities; Mozilla's where the system has none, as in an image without files.
+/// The system CAs, or Mozilla's if there are none, as in a scratch image.
 static SYSTEM: LazyLock<Arc<RootCertStore>> = LazyLock::new(|| {
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
@@ -25,7 +25,7 @@ static SYSTEM: LazyLock<Arc<RootCertStore>> = LazyLock::new(|| {
 pub(super) struct Trust {
     /// The authorities; `None` without a trust store.
     roots: Option<Arc<RootCertStore>>,
-    /// All that the store holds. Those that are no authorities stand only for themselves.
+    /// All certificates in the store. Non-CA certificates are trusted only as themselves.
     certificates: Vec<CertificateDer<'static>>,
 }
 
@@ -41,7 +41,7 @@ impl Trust {
         Ok(Self { roots: Some(Arc::new(roots)), certificates })
     }
 
-    /// Whether there is a trust store, and not the system's authorities.
+    /// Returns whether a trust store is configured in place of the system CAs.
     pub(super) fn is_configured(&self) -> bool {
         self.roots.is_some()
     }
@@ -50,7 +50,7 @@ impl Trust {
         self.roots.as_ref().unwrap_or_else(|| &SYSTEM)
     }
 
-    /// The issuers by which a client chooses among its certificates.
+    /// Returns the acceptable issuers, by which a client selects its certificate.
     pub(super) fn subjects(&self) -> Vec<DistinguishedName> {
         if self.is_configured() {
             anchors(&self.certificates).subjects()
@@ -59,8 +59,8 @@ impl Trust {
         }
     }
 
-    /// Whether a certificate needs no check of its chain: the trust store holds it, as Java allows, or it is of version 1 and the store
-    /// holds its authority. It must not have expired.
+    /// Returns whether an unexpired certificate can skip chain validation: it is in the trust
+    /// store, as Java allows, or it is version 1 and its CA is.
     pub(super) fn vouches_for(
         &self,
         certificate: &CertificateDer<'_>,
@@ -94,8 +94,8 @@ fn anchors<'a>(
     roots
 }
 
-/// Whether a trusted certificate is an authority, by Java's rule. rustls takes every one for that. Before version 3, a certificate
-/// could not say what it is for.
+/// Returns whether a trusted certificate is a CA by Java's rule, whereas rustls assumes that all
+/// are. Before version 3, certificates could not declare their purpose.
 fn may_sign(certificate: &[u8]) -> bool {
     x509_parser::parse_x509_certificate(certificate).is_ok_and(|(_, parsed)| {
         let usage = parsed.key_usage();

@@ -1,4 +1,4 @@
-//! Checking the certificate of the other side.
+//! Peer certificate verification.
 
 use std::sync::{Arc, LazyLock};
 
@@ -52,7 +52,7 @@ macro_rules! signatures {
     };
 }
 
-/// What a client asks of a server's certificate.
+/// Verifier of server certificates.
 #[derive(Debug)]
 pub(super) struct OfServers {
     pub(super) trust: Reloading<Trust>,
@@ -86,7 +86,7 @@ impl ServerCertVerifier for OfServers {
     signatures!();
 }
 
-/// What a server asks of a client's certificate.
+/// Verifier of client certificates.
 #[derive(Debug)]
 pub(super) struct OfClients {
     pub(super) trust: Trust,

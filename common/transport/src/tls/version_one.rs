@@ -1,4 +1,5 @@
-//! Certificates of X.509 version 1. rustls refuses them, but Java does not, and the usual guides to Kafka's TLS make them.
+//! X.509 version 1 certificates. rustls rejects them, but Java accepts them and common Kafka TLS
+//! guides produce them.
 
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
@@ -17,7 +18,7 @@ impl<'a> VersionOne<'a> {
         (parsed.version() == X509Version::V1).then_some(Self(parsed))
     }
 
-    /// Whether this authority itself has signed it.
+    /// Returns whether this CA directly signed the certificate.
     pub(super) fn is_signed_by(
         &self,
         authority: &[u8],

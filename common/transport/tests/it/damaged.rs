@@ -1,4 +1,4 @@
-//! No damaged store or certificate makes a reader panic. More of them: the targets in `fuzz`.
+//! Checks that corrupt stores and certificates never cause a panic. See also the targets in `fuzz`.
 
 use rcgen::{CertificateParams, DnType, DnValue, KeyPair};
 use rustls::pki_types::CertificateDer;
@@ -38,7 +38,7 @@ fn no_subject_panics() {
     name.push(DnType::LocalityName, DnValue::TeletexString("Brno".try_into().unwrap()));
     name.push(DnType::CustomDnType(vec![1, 2, 840, 113_549, 1, 9, 1]), "a@b");
     let key = KeyPair::from_pem(&VERSION_ONE[VERSION_ONE.rfind("-----BEGIN").unwrap()..]).unwrap();
-    // The signature differs from run to run. With one length, the same places are damaged.
+    // Signatures vary between runs. Fixing the length keeps the mutations deterministic.
     let signed = std::iter::repeat_with(|| params.self_signed(&key).unwrap().der().clone());
     let named = signed.take(64).max_by_key(|certificate| certificate.len()).unwrap();
     for whole in [named, version_one()] {
@@ -49,7 +49,7 @@ fn no_subject_panics() {
 }
 
 #[tokio::test]
-async fn a_damaged_certificate_of_version_1_gives_no_other_name() {
+async fn corrupt_v1_certificate_cannot_change_principal() {
     let (whole, mut refused) = (version_one(), 0);
     let server = mutual(parsers::showing(&whole));
     for (copy, version) in damaged(&whole, 300).zip(["TLSv1.2", "TLSv1.3"].into_iter().cycle()) {

@@ -1,4 +1,4 @@
-//! Who is accepted by whom.
+//! TLS handshakes and peer verification.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::certificates::{Authority, with};
 use crate::pair::{in_time, meet, mutual, refusal, sockets, ssl};
 
 #[tokio::test]
-async fn a_client_is_known_by_its_certificate_in_both_versions() {
+async fn certificate_identifies_client_in_both_tls_versions() {
     let (ours, foreign) = (Authority::new("ours"), Authority::new("foreign"));
     for version in ["TLSv1.2", "TLSv1.3"] {
         let keys = [
@@ -93,7 +93,7 @@ async fn changed_files_are_used_and_broken_ones_are_not() {
 }
 
 #[tokio::test]
-async fn megabytes_arrive_as_they_were_sent() {
+async fn large_transfers_arrive_intact() {
     let (authority, (near, far)) = (Authority::new("ours"), sockets().await);
     let sent: Vec<u8> = (0..=250).cycle().take(3_000_000).collect();
     let send = async {

@@ -1,4 +1,4 @@
-//! Settings of SASL, and where tokens come from. The client's tests log in to a real broker.
+//! SASL settings and token sources. The client's tests authenticate to a real broker.
 
 use std::io;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ fn sasl(mechanism: &str, more: &[(&str, &str)]) -> Result<ClientSecurity, Settin
     ClientSecurity::from_properties(&with(keys, more))
 }
 
-/// Accepts every login of one message, and keeps the last request.
+/// Accepts any single-message authentication and records the last request.
 struct Accepting(Bytes);
 
 impl LoginChannel for Accepting {
@@ -44,7 +44,7 @@ impl LoginChannel for Accepting {
     }
 }
 
-/// What follows `Bearer` in the client's message.
+/// Returns the text after `Bearer` in the client's message.
 async fn sent(client: &ClientSecurity) -> Result<String, ConnectError> {
     let mut broker = Accepting(Bytes::new());
     in_time(client.log_in_again(&mut broker, "localhost")).await?;
@@ -52,7 +52,8 @@ async fn sent(client: &ClientSecurity) -> Result<String, ConnectError> {
     Ok(request.split_once("Bearer ").unwrap().1.replace('\x01', " ").trim().to_owned())
 }
 
-/// Gives numbered tokens for `seconds` to `id:s3cret`; after two, it is out of order.
+/// Starts a provider that issues two numbered tokens valid for `seconds` to `id:s3cret`, then
+/// fails.
 async fn provider(seconds: u32) -> String {
     let count = Arc::new(AtomicU32::new(1));
     let answer = move |headers: HeaderMap, form: String| async move {
@@ -81,7 +82,7 @@ fn oauth(url: &str, secret: &str) -> ClientSecurity {
 }
 
 #[tokio::test]
-async fn a_token_is_kept_until_near_its_end() {
+async fn caches_token_until_near_expiry() {
     let lasting = oauth(&provider(3600).await, "s3cret");
     let brief = oauth(&provider(0).await, "s3cret");
     for expected in ["t1 x=y", "t2 x=y"] {
@@ -106,7 +107,7 @@ async fn a_file_is_read_at_each_login_and_sent_only_if_it_is_a_jwt() {
 }
 
 #[test]
-fn settings_are_refused_with_their_key_and_never_shown() {
+fn settings_errors_name_key_and_hide_value() {
     let jaas = |text| [("sasl.jaas.config", text)];
     let no_keytab = match transport::kerberos::MISSING {
         Some(_) => "sasl.mechanism: GSSAPI (Kerberos) needs the feature `kerberos`",

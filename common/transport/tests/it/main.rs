@@ -1,6 +1,6 @@
-//! Both sides of connections on the loopback address.
+//! Client and server tests over loopback.
 
-// The crate `broker-testing` would have these tests wait for the broker to compile.
+// Depending on `broker-testing` would make these tests wait for the broker to compile.
 #[allow(dead_code, unreachable_pub, reason = "it is the public module of another crate")]
 #[path = "../../../../testing/broker/src/certificates.rs"]
 mod certificates;

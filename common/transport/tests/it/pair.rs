@@ -1,4 +1,4 @@
-//! A client and a server that meet.
+//! Connects a client to a server.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ pub(crate) fn mutual(properties: Properties) -> Acceptor {
     Acceptor::new(&with(properties, &[("ssl.client.auth", "required")])).unwrap()
 }
 
-/// The principal that the server saw, as it was sent to the client; or the client's error.
+/// Connects and returns the principal that the server saw, or the client's error.
 pub(crate) async fn meet(
     client: &ClientSecurity,
     server: &Acceptor,
@@ -53,7 +53,7 @@ pub(crate) async fn meet(
     asked
 }
 
-/// What the client reports when one side refuses the other.
+/// Returns the client's error for a rejected handshake.
 pub(crate) async fn refusal(client: &ClientSecurity, server: &Acceptor) -> String {
     let error = meet(client, server).await.unwrap_err();
     assert!(error.is_authentication(), "{error}");

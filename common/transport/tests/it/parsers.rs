@@ -1,5 +1,5 @@
-//! The readers of stores and certificates, given any bytes. The tests in `damaged` and the targets in `fuzz` call the same functions.
-//! Each returns whether the input was accepted.
+//! Store and certificate parsers shared by `damaged` and the `fuzz` targets. Each returns whether
+//! the input was accepted.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -14,7 +14,8 @@ fn keys(pairs: &[(&str, &str)]) -> Properties {
     pairs.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect()
 }
 
-/// A file as a key store and as a trust store. JKS is read without the store's password, whose digest would refuse any change.
+/// Parses `data` as a key store and a trust store. JKS is read without a password, since the digest
+/// would reject any mutation.
 pub(crate) fn store(data: &[u8]) -> bool {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, data).unwrap();
@@ -31,7 +32,7 @@ pub(crate) fn store(data: &[u8]) -> bool {
     has_trust_store(&trusted).is_ok() || has_key
 }
 
-/// The keys of a client or broker that shows this certificate, has the key of [`VERSION_ONE`], and trusts its authority.
+/// Returns settings that present `certificate`, with the key and CA of [`VERSION_ONE`].
 pub(crate) fn showing(certificate: &[u8]) -> Properties {
     let base64 = STANDARD.encode(certificate);
     let pem = format!("-----BEGIN CERTIFICATE-----\n{base64}\n-----END CERTIFICATE-----\n");
@@ -42,7 +43,8 @@ pub(crate) fn showing(certificate: &[u8]) -> Properties {
     ])
 }
 
-/// A certificate in DER, as a broker's own and in its trust store. Its subject is read if it has the key of [`VERSION_ONE`].
+/// A certificate in DER, as a broker's own and in its trust store. Its subject is read if it has
+/// the key of [`VERSION_ONE`].
 pub(crate) fn certificate(data: &[u8]) -> bool {
     let mut keys = showing(data);
     let trusted = format!("{ROOT}{}", keys["ssl.keystore.certificate.chain"]);

@@ -1,4 +1,4 @@
-//! Which certificates of a trust store may sign others.
+//! Tests of which trusted certificates may act as a CA.
 
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, KeyUsagePurpose};
 use transport::tls::Acceptor;
@@ -25,7 +25,7 @@ fn signer_and_signed(is_ca: IsCa, key_usages: Vec<KeyUsagePurpose>) -> [Certifie
 }
 
 #[tokio::test]
-async fn a_trusted_certificate_that_is_no_authority_stands_only_for_itself() {
+async fn trusted_non_ca_certificate_cannot_sign_others() {
     let authority = || IsCa::Ca(BasicConstraints::Unconstrained);
     for (is_ca, usages) in [
         (IsCa::NoCa, vec![]),

@@ -6,7 +6,7 @@ use transport::tls::Acceptor;
 use crate::certificates::{Authority, properties, with};
 use crate::pair::{meet, mutual, refusal, ssl};
 
-/// What Java's `X500Principal.getName()` says of the certificate in `chain.pem`.
+/// Output of Java's `X500Principal.getName()` for the certificate in `chain.pem`.
 const ANN: &str =
     r"User:1.2.840.113549.1.9.1=#1603614062,CN=ann,OU=\ a\=b+UID=7,O=Žluť\, Inc.,DC=com";
 
@@ -53,7 +53,7 @@ async fn a_key_store_can_be_its_own_trust_store() {
 }
 
 #[tokio::test]
-async fn a_certificate_of_version_1_counts_if_a_trusted_authority_has_signed_it() {
+async fn accepts_v1_certificate_signed_by_trusted_ca() {
     for version in ["TLSv1.2", "TLSv1.3"] {
         let keys = |name| with(stores(name, "root.pem"), &[("ssl.enabled.protocols", version)]);
         let (client, server) = (ssl(keys("version1.pem")), mutual(keys("version1.pem")));
@@ -90,7 +90,7 @@ fn an_error_names_key_file_and_cause_and_no_secret() {
 }
 
 #[test]
-fn a_store_that_is_cut_short_is_refused_whatever_else_is_damaged() {
+fn rejects_truncated_store() {
     let (mut random, file) = (fastrand::Rng::with_seed(1), tempfile::NamedTempFile::new().unwrap());
     let location = file.path().to_str().unwrap();
     let keys =

@@ -1,4 +1,4 @@
-//! Which partitions there are, which members may have them, and which ones say that they do.
+//! Partitions with their subscribers and ownership claims.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, HashMap};
@@ -10,16 +10,15 @@ use super::pool::Pool;
 use crate::TopicPartition;
 use crate::consumer::assignor::Member;
 
-/// Which members say that they have a partition.
+/// Ownership claims on a partition.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Claim {
-    /// The member that may keep it. When several say that they have it, it is the one that got it last; `None` when that does not
-    /// decide it.
+    /// The claimant with the latest generation, or `None` on a tie.
     owner: Option<usize>,
-    /// The latest one in which somebody got it.
+    /// Latest generation of any claim.
     generation: i32,
     last_claimant: Option<usize>,
-    /// Not only `last_claimant`.
+    /// Whether there are claimants other than `last_claimant`.
     is_disputed: bool,
 }
 
@@ -43,18 +42,18 @@ impl Claim {
         }
     }
 
-    /// Whether the member can have the partition at once, since nobody else has to give it up before.
+    /// Returns whether the member can take the partition without another revoking it first.
     pub(super) fn allows(&self, rank: usize) -> bool {
         let has_no_other = !self.is_disputed && self.last_claimant.is_none_or(|one| one == rank);
         has_no_other || self.owner == Some(rank)
     }
 }
 
-/// Members by their rank, partitions by their place among all.
+/// A group with members indexed by rank and partitions by global position.
 pub(super) struct Group {
     pub(super) partitions: Vec<TopicPartition>,
     pub(super) claims: Vec<Claim>,
-    /// Of each topic: where its partitions begin and end, and who subscribes to it, ascending.
+    /// Partition range and sorted subscribers of each topic.
     topics: Vec<(Range<usize>, Vec<usize>)>,
 }
 
@@ -73,7 +72,7 @@ impl Group {
             for topic in &member.subscription.topics {
                 let Some(place) = places.get(topic) else { continue };
                 let subscribers: &mut Vec<usize> = &mut topics[*place].1;
-                // It may name a topic twice.
+                // A subscription may list a topic twice.
                 if subscribers.last() != Some(&rank) {
                     subscribers.push(rank);
                 }
@@ -87,7 +86,7 @@ impl Group {
                 else {
                     continue;
                 };
-                // The topic may have been deleted and made anew with fewer partitions.
+                // The topic may have been recreated with fewer partitions.
                 let number = usize::try_from(owned.partition).unwrap_or(usize::MAX);
                 if number < range.len() {
                     let subscribes = subscribers.binary_search(&rank).is_ok();
@@ -98,7 +97,7 @@ impl Group {
         Self { partitions, claims, topics }
     }
 
-    /// The topics that somebody subscribes to, those with the fewest subscribers first: there is least choice.
+    /// Returns the pools of subscribed topics, most constrained (fewest subscribers) first.
     pub(super) fn pools(&self) -> Vec<Pool> {
         let mut found: HashMap<&[usize], usize> = HashMap::new();
         let mut pools: Vec<Pool> = Vec::new();
@@ -120,7 +119,7 @@ impl Group {
             }
         }
         for owned in pools.iter_mut().flat_map(|pool| &mut pool.owned) {
-            // Who has to give some up keeps partitions of all topics.
+            // Interleave topics, so that a member that sheds partitions keeps some of each.
             owned.sort_unstable_by_key(|at| (self.partitions[*at].partition, *at));
         }
         pools.sort_by_key(|pool| pool.members.len());

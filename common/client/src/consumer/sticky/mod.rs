@@ -1,11 +1,12 @@
 //! Kafka's cooperative-sticky assignor (KIP-54, KIP-429). Pure.
 //!
-//! Members have as many partitions as the others, as far as their subscriptions allow, and keep what they have as far as that
-//! allows. Topics with the same subscribers form a pool. First it is decided how many partitions of each pool a member has, and
-//! then which ones: its own before others. So the work grows with the partitions and the subscriptions, not with their product.
+//! Balance takes priority over stickiness. Topics with the same subscribers form a pool. The
+//! assignor first decides how many partitions of each pool a member gets, then which ones,
+//! preferring those it owns. The cost grows with the sum of partitions and subscriptions, not their
+//! product.
 //!
-//! A partition that moves is assigned to nobody while another member still has it. That one sees that it is not assigned to it any
-//! more, gives it up and joins again; the next assignment gives the partition away.
+//! A moving partition stays unassigned until its owner has revoked it and rejoined. The next
+//! assignment gives it to the new owner.
 
 mod claims;
 mod pool;
@@ -19,13 +20,13 @@ use crate::TopicPartition;
 use claims::Group;
 use pool::{Loads, Pool};
 
-/// How often all pools are balanced one after the other. One round is enough when subscriptions do not overlap in part; otherwise each
-/// round about halves what is left. What is left after the last one is balanced by the next assignment.
+/// Maximum balancing rounds over all pools. One suffices unless subscriptions partly overlap, in
+/// which case each roughly halves the imbalance. The next assignment handles any remainder.
 const MAX_ROUNDS: usize = 64;
 
-/// The partitions of each member, in the order of `members`. `counts`: partitions of each topic that exists.
+/// Returns each member's partitions in the order of `members`. `counts` holds the partition counts.
 pub(super) fn assign(members: &[Member], counts: &BTreeMap<Str, i32>) -> Vec<Vec<TopicPartition>> {
-    // As Java's assignor does, by their ids, so that it does not matter in which order they have joined.
+    // Sort by member id, like the Java assignor, so that join order does not matter.
     let mut order: Vec<usize> = (0..members.len()).collect();
     order.sort_by(|a, b| members[*a].id.cmp(&members[*b].id));
     let ranked: Vec<&Member> = order.iter().map(|place| &members[*place]).collect();
@@ -54,7 +55,7 @@ fn balance(pools: &mut [Pool], loads: &mut Loads) {
     for pool in pools.iter_mut() {
         pool.share_free(loads);
     }
-    // Nobody has to give up what it had, if it is enough to move what nobody had.
+    // First try to balance by moving only unowned partitions.
     for keeps_owned in [true, false] {
         for _ in 0..MAX_ROUNDS {
             let moved = pools.iter_mut().filter_map(|pool| pool.even_out(loads, keeps_owned));

@@ -1,24 +1,24 @@
-//! How many partitions each member has, and which ones.
+//! Balancing of partitions within a pool of topics.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 
-/// How many partitions each member has, by rank.
+/// Partition count of each member, by rank.
 pub(super) struct Loads {
     pub(super) of: Vec<usize>,
-    /// Members that were looked at and partitions that were moved: the work that it took.
+    /// Work counter: members visited plus partitions moved.
     pub(super) steps: usize,
 }
 
-/// Topics with the same subscribers. What is said of members is in the order of `members`.
+/// Topics with the same subscribers. Per-member fields are parallel to `members`.
 pub(super) struct Pool {
-    /// Their ranks, ascending.
+    /// Member ranks, ascending.
     pub(super) members: Vec<usize>,
-    /// What each had before.
+    /// Previously owned partitions of each member.
     pub(super) owned: Vec<Vec<usize>>,
-    /// What nobody had.
+    /// Unowned partitions.
     pub(super) free: Vec<usize>,
-    /// How many partitions each has now.
+    /// Current partition count of each member.
     shares: Vec<usize>,
 }
 
@@ -39,14 +39,14 @@ impl Pool {
         }
     }
 
-    /// Members by their loads, the least first.
+    /// Returns the members, least loaded first.
     fn takers(&self, loads: &mut Loads) -> BinaryHeap<Reverse<(usize, usize)>> {
         loads.steps += self.members.len();
         let ranks = self.members.iter().enumerate();
         ranks.map(|(place, rank)| Reverse((loads.of[*rank], place))).collect()
     }
 
-    /// Gives each partition that nobody had to the member that has least.
+    /// Gives each unowned partition to the least loaded member.
     pub(super) fn share_free(&mut self, loads: &mut Loads) {
         if self.free.is_empty() {
             return;
@@ -62,20 +62,19 @@ impl Pool {
         }
     }
 
-    /// Moves partitions from the members that have most to those that have least, until they differ by one at most. `None` if there was
-    /// nothing to move.
+    /// Moves partitions until loads differ by at most one. Returns `None` if nothing moved.
     pub(super) fn even_out(&mut self, loads: &mut Loads, keeps_owned: bool) -> Option<()> {
         let fixed = |place: usize| if keeps_owned { self.owned[place].len() } else { 0 };
         let ranks = self.members.iter().enumerate();
-        // Of those that have as many the last one gives first.
+        // On a tie, the last member gives first.
         let mut givers: BinaryHeap<(usize, usize)> = ranks
             .filter(|(place, _)| self.shares[*place] > fixed(*place))
             .map(|(place, rank)| (loads.of[*rank], place))
             .collect();
         let mut takers = self.takers(loads);
         let mut moved = None;
-        // Who has given never takes, and who has taken never gives: they are above and below a level that all approach. So it does no
-        // harm that the other heap still has their old loads.
+        // Givers and takers approach the same level from opposite sides and never swap roles, so
+        // stale loads in the other heap are harmless.
         while let (Some((most, giver)), Some(Reverse((fewest, taker)))) =
             (givers.pop(), takers.pop())
             && most >= fewest + 2
@@ -94,7 +93,7 @@ impl Pool {
         moved
     }
 
-    /// Says of each partition which member it goes to, by its rank.
+    /// Calls `give` for each partition with its new owner's rank.
     pub(super) fn hand_out(mut self, mut give: impl FnMut(usize, usize)) {
         let mut missing = VecDeque::new();
         for (place, owned) in self.owned.iter_mut().enumerate() {
@@ -106,7 +105,7 @@ impl Pool {
             }
         }
         self.free.sort_unstable();
-        // In turn, so that each gets partitions of all topics.
+        // Round-robin, so that each member gets partitions of all topics.
         for partition in self.free {
             let Some((rank, count)) = missing.pop_front() else { return };
             give(rank, partition);

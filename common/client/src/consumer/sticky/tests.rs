@@ -6,7 +6,7 @@ use fastrand::Rng;
 use super::*;
 use crate::consumer::wire::Subscription;
 
-/// A group from one assignment to the next.
+/// A simulated group.
 struct World {
     counts: BTreeMap<Str, i32>,
     members: Vec<Member>,
@@ -25,7 +25,7 @@ impl World {
         self.members.push(Member { id: Str::copy(id), instance_id: None, subscription });
     }
 
-    /// One generation: members take what they are assigned. Returns how many partitions somebody had to give up.
+    /// Runs one generation. Returns the number of revoked partitions.
     fn assign(&mut self) -> usize {
         let assigned = assign(&self.members, &self.counts);
         let mut owners = BTreeSet::new();
@@ -50,8 +50,7 @@ impl World {
         given_up
     }
 
-    /// As many generations as it takes: after each in which members have given something up, another one gives it to others. Returns how
-    /// many partitions have moved, and in how many generations.
+    /// Rebalances until stable. Returns the number of moved partitions and of generations.
     fn rebalance(&mut self) -> (usize, usize) {
         let (mut moved, mut generations) = (0, 0);
         loop {
@@ -84,7 +83,7 @@ impl World {
         self.members.iter().map(|member| member.subscription.owned.len()).collect()
     }
 
-    /// How many partitions have to be given up if all members subscribe to the same topics.
+    /// Returns the minimum number of moves for identical subscriptions.
     fn least_moves(&self) -> usize {
         let exists =
             |p: &&TopicPartition| self.counts.get(&p.topic).is_some_and(|n| p.partition < *n);
@@ -102,7 +101,7 @@ impl World {
         self.loads().iter().sum::<usize>() - had.iter().sum::<usize>() + too_many.sum::<usize>()
     }
 
-    /// Whether nobody has two partitions more than somebody who could have one of them.
+    /// Returns whether no partition could move to a member that has at least two fewer.
     fn is_balanced(&self) -> bool {
         let loads = self.loads();
         self.members.iter().zip(&loads).all(|(rich, most)| {
@@ -118,7 +117,7 @@ fn names(partitions: &[TopicPartition]) -> String {
 }
 
 #[test]
-fn the_first_assignment_and_the_next_are_those_of_kafka() {
+fn initial_and_next_assignment_match_kafka() {
     // The example in StickyAssignor's documentation.
     let all: &[&str] = &["t0", "t1", "t2", "t3"];
     let mut world = World::new(&[("t0", 2), ("t1", 2), ("t2", 2), ("t3", 2)]);
@@ -134,7 +133,7 @@ fn the_first_assignment_and_the_next_are_those_of_kafka() {
 }
 
 #[test]
-fn who_joins_or_leaves_moves_no_more_than_it_must() {
+fn join_or_leave_causes_minimal_movement() {
     let mut world = World::new(&[("a", 7), ("b", 5)]);
     for (id, moved, loads) in [("x", 0, vec![12]), ("y", 6, vec![6, 6]), ("z", 4, vec![4, 4, 4])] {
         world.join(id, &["a", "b"]);
@@ -150,7 +149,7 @@ fn who_joins_or_leaves_moves_no_more_than_it_must() {
 }
 
 #[test]
-fn the_latest_owner_is_believed() {
+fn latest_generation_claim_wins() {
     let mut world = World::new(&[("t", 2)]);
     world.join("a", &["t"]);
     world.join("b", &["t"]);
@@ -164,13 +163,13 @@ fn the_latest_owner_is_believed() {
     };
     assert_eq!(claim(&mut world, [5, 6]), ["t-1", "t-0"]);
     assert_eq!(claim(&mut world, [6, 5]), ["t-0", "t-1"]);
-    // Both give it up before somebody gets it.
+    // Both must revoke it before it is reassigned.
     let disputed = claim(&mut world, [5, 5]);
     assert!(!disputed.contains(&"t-0".to_owned()), "{disputed:?}");
 }
 
 #[test]
-fn claims_to_what_cannot_be_had_are_passed_over() {
+fn ignores_invalid_claims() {
     let mut world = World::new(&[("t", 2), ("other", 1)]);
     world.join("a", &["t"]);
     world.join("b", &["t", "other"]);
@@ -212,15 +211,15 @@ fn random_groups_stay_balanced() {
                     "seed {seed}, change {change}"
                 );
             }
-            // Where subscriptions overlap in part, what was given up may make room for yet another move.
+            // With partly overlapping subscriptions, a revocation may enable another move.
             assert!(generations <= 2, "seed {seed}, change {change}");
             assert!(world.is_balanced(), "seed {seed}, change {change}: {:?}", world.loads());
         }
     }
 }
 
-/// Steps to assign the partitions of 100 topics to members that have some already, most of them too many or too few. Each subscribes to
-/// all topics, or to half of them.
+/// Returns the steps needed to rebalance 100 topics from a skewed assignment. Members subscribe to
+/// all topics or to half.
 fn work(members: usize, partitions: i32, is_uniform: bool) -> usize {
     let topics: Vec<Str> = (0..100).map(|n| Str::from(format!("topic-{n}"))).collect();
     let counts = topics.iter().map(|topic| (topic.clone(), partitions / 100)).collect();
@@ -235,7 +234,7 @@ fn work(members: usize, partitions: i32, is_uniform: bool) -> usize {
         .collect();
     for topic in &topics {
         for partition in 0..partitions / 100 {
-            // Of a third of the members.
+            // A third of the members own the partitions.
             let owner = &mut joined[rng.usize(..members / 3)].subscription;
             if owner.topics.contains(topic) {
                 owner.owned.push(TopicPartition::new(topic.clone(), partition));
@@ -253,7 +252,7 @@ fn work(members: usize, partitions: i32, is_uniform: bool) -> usize {
 }
 
 #[test]
-fn the_work_grows_no_faster_than_the_group() {
+fn cost_is_linear_in_group_size() {
     for is_uniform in [true, false] {
         let (small, large) = (work(100, 1_000, is_uniform), work(1_000, 10_000, is_uniform));
         assert!(large <= 12 * small, "{small} steps become {large}");

@@ -1,39 +1,40 @@
-//! What a member of a group has, what it should have, and what follows. No I/O.
+//! Reconciles a member's current and target assignment, without I/O.
 //!
-//! A caller that keeps partitions gives up only those that go. Any other one is shown one assignment after another: it gives up the
-//! whole of one before it gets the next, as under the classic protocol. The group is not held up by that: the coordinator learns
-//! that the partitions which stay are still held.
+//! An incremental caller revokes only the partitions that move. An eager caller revokes its whole
+//! assignment before receiving the next, as in the classic protocol. This does not delay the group,
+//! because retained partitions are still reported as owned.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use protocol::{Str, Uuid};
 
-/// Partitions by the ids of their topics. In a streams group they are those of tasks, by role and subtopology.
+/// Partitions by topic id, or in a streams group, tasks by role and subtopology.
 pub(super) type Assignment<K = Uuid> = BTreeMap<K, BTreeSet<i32>>;
 
-/// A member that has been given no partitions for so long is not needed now. Coordinators assign once a second.
+/// Time without partitions after which a member is considered idle. Coordinators assign once a
+/// second.
 const IDLE_AFTER: Duration = Duration::from_secs(2);
 
-/// What the member has to do.
+/// The next reconciliation step.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Step {
-    /// Nothing before the coordinator says something new.
+    /// Wait for the coordinator.
     Wait,
-    /// Have the caller give up what it was shown.
+    /// Ask the caller to revoke partitions.
     GiveUp,
     /// Send a heartbeat now: others wait for partitions, or the subscription is new.
     Report,
-    /// Show the caller what it has now.
+    /// Deliver the assignment to the caller.
     Show,
 }
 
-/// What the next heartbeat says beside the member's epoch; `None`: as before.
+/// Optional fields of the next heartbeat. `None` means unchanged.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Report<K = Uuid> {
     pub(super) topics: Option<Vec<Str>>,
     pub(super) held: Option<Assignment<K>>,
-    /// The coordinator may know nothing of the member.
+    /// Whether to send all fields, because the coordinator may not know the member.
     pub(super) is_full: bool,
 }
 
@@ -45,27 +46,28 @@ fn common<K: Ord + Clone>(one: &Assignment<K>, other: &Assignment<K>) -> Assignm
     both.collect()
 }
 
-/// A member of a group, from joining it to leaving or losing it.
+/// Assignment state for the duration of one membership.
 #[derive(Debug, Default)]
 pub(super) struct Member<K = Uuid> {
-    /// What the coordinator may give to nobody else. Until the caller is shown something new it keeps what stays.
+    /// Partitions reported as owned, including those retained until the next assignment is
+    /// delivered.
     held: Assignment<K>,
-    /// What the coordinator wants it to have.
+    /// The coordinator's target assignment.
     target: Assignment<K>,
-    /// What the caller was shown, if it has not given it up.
+    /// Assignment delivered to the caller and not yet revoked.
     shown: Option<Assignment<K>>,
-    /// What the caller keeps while it gives up the rest.
+    /// Partitions that the caller keeps during a revocation.
     staying: Assignment<K>,
-    /// What the coordinator knows, by the last heartbeat that it answered.
+    /// State in the last acknowledged heartbeat.
     reported: Option<(Vec<Str>, Assignment<K>)>,
-    /// Answers in a row that have changed nothing.
+    /// Consecutive responses without a change.
     unchanged: u32,
-    /// When an answer last changed something.
+    /// Time of the last response with a change.
     changed: Option<Instant>,
 }
 
 impl<K: Ord + Clone> Member<K> {
-    /// What to do next, for a member that subscribes to these topics. `keeps`: the caller can keep partitions.
+    /// Returns the next step. `keeps` is whether the caller rebalances incrementally.
     pub(super) fn step(&self, topics: &[Str], keeps: bool, now: Instant) -> Step {
         let Some((known_topics, known_held)) = &self.reported else { return Step::Report };
         if known_topics != topics || *known_held != self.held {
@@ -85,7 +87,7 @@ impl<K: Ord + Clone> Member<K> {
         }
     }
 
-    /// What the next heartbeat says.
+    /// Returns the fields of the next heartbeat.
     pub(super) fn report(&self, topics: &[Str]) -> Report<K> {
         let (known_topics, known_held) = match &self.reported {
             Some((topics, held)) => (Some(topics.as_slice()), Some(held)),
@@ -98,7 +100,7 @@ impl<K: Ord + Clone> Member<K> {
         }
     }
 
-    /// The coordinator has answered a heartbeat that said so; with `target`, it wants another assignment.
+    /// Handles a heartbeat response, which may carry a new `target` assignment.
     pub(super) fn answered(
         &mut self,
         (topics, held): (Vec<Str>, Assignment<K>),
@@ -113,12 +115,12 @@ impl<K: Ord + Clone> Member<K> {
         (self.reported, self.target) = (reported, target);
     }
 
-    /// A heartbeat was not answered: the coordinator may not know what it said, or another broker coordinates the group now.
+    /// Forces a full heartbeat after a failed one, which may be lost or mean a new coordinator.
     pub(super) fn unanswered(&mut self) {
         self.reported = None;
     }
 
-    /// The caller is asked to give up what it was shown, all but what is returned.
+    /// Starts a revocation and returns the partitions that the caller keeps.
     pub(super) fn give_up(&mut self, keeps: bool) -> &Assignment<K> {
         self.staying = match &self.shown {
             Some(shown) if keeps => common(shown, &self.target),
@@ -127,8 +129,8 @@ impl<K: Ord + Clone> Member<K> {
         &self.staying
     }
 
-    /// The caller has done so. What the coordinator does not want the member to have is free for others, unless the caller has kept
-    /// it: then it has to give that up, too. Else it is shown what it has.
+    /// Completes a revocation. Releases partitions outside the target, except those that the caller
+    /// kept, which need another revocation.
     pub(super) fn given_up(&mut self) {
         let kept = std::mem::take(&mut self.staying);
         self.held = common(&self.held, &self.target);
@@ -141,13 +143,13 @@ impl<K: Ord + Clone> Member<K> {
         }
     }
 
-    /// The caller is shown what the member should have.
+    /// Marks the target assignment as delivered and returns it.
     pub(super) fn show(&mut self) -> &Assignment<K> {
         self.held.clone_from(&self.target);
         self.shown.insert(self.target.clone())
     }
 
-    /// Answers in a row that have changed nothing.
+    /// Returns the number of consecutive responses without a change.
     pub(super) fn unchanged(&self) -> u32 {
         self.unchanged
     }

@@ -20,7 +20,7 @@ struct Fixture {
 }
 
 impl Fixture {
-    /// A member that has these partitions.
+    /// Creates a member that owns `partitions`.
     fn with(partitions: &[i32], keeps: bool) -> Self {
         let mut f = Self { member: Member::default(), keeps, now: Instant::now() };
         let first = f.beat(Some(partitions));
@@ -38,7 +38,7 @@ impl Fixture {
         self.member.answered(said, target.map(of), self.now);
     }
 
-    /// Sends a heartbeat, which must be due, and takes this answer.
+    /// Sends a heartbeat, which must be due, and responds with `target`.
     fn beat(&mut self, target: Option<&[i32]>) -> Report {
         assert_eq!(self.step(), Step::Report);
         let report = self.member.report(&topics());
@@ -46,7 +46,7 @@ impl Fixture {
         report
     }
 
-    /// Shows the caller these partitions, which the coordinator hears of if they are others than before.
+    /// Delivers `partitions` and reports them to the coordinator if they changed.
     fn show(&mut self, partitions: &[i32]) {
         assert_eq!(self.step(), Step::Show);
         let held = self.member.held().clone();
@@ -59,7 +59,7 @@ impl Fixture {
 }
 
 #[test]
-fn partitions_are_given_up_before_the_coordinator_hears_that_they_are_free() {
+fn revokes_partitions_before_reporting_them_released() {
     for keeps in [false, true] {
         let mut f = Fixture::with(&[0, 1], keeps);
         f.answer(Some(&[0]));
@@ -67,7 +67,8 @@ fn partitions_are_given_up_before_the_coordinator_hears_that_they_are_free() {
         assert_eq!(*f.member.give_up(keeps), if keeps { of(&[0]) } else { of(&[]) });
         assert_eq!(*f.member.held(), of(&[0, 1]), "the caller still reads both");
         f.member.given_up();
-        // Others may wait for partition 1; partition 0 stays this member's, and another one may come in its place.
+        // Others may wait for partition 1; partition 0 stays this member's, and another one may
+        // come in its place.
         let report = f.beat(Some(&[0, 2]));
         assert_eq!((report.held, report.topics), (Some(of(&[0])), None));
         f.show(&[0, 2]);
@@ -75,7 +76,7 @@ fn partitions_are_given_up_before_the_coordinator_hears_that_they_are_free() {
 }
 
 #[test]
-fn more_partitions_disturb_only_a_caller_that_cannot_keep_any() {
+fn added_partitions_cause_revocation_only_for_eager_caller() {
     let mut f = Fixture::with(&[0], true);
     f.answer(Some(&[0, 1]));
     f.show(&[0, 1]);
@@ -88,7 +89,7 @@ fn more_partitions_disturb_only_a_caller_that_cannot_keep_any() {
 }
 
 #[test]
-fn a_new_assignment_while_the_caller_gives_up_the_last_one_counts() {
+fn applies_target_received_during_revocation() {
     let mut f = Fixture::with(&[0, 1], false);
     f.answer(Some(&[0]));
     f.answer(Some(&[1]));
@@ -98,7 +99,7 @@ fn a_new_assignment_while_the_caller_gives_up_the_last_one_counts() {
 }
 
 #[test]
-fn what_the_caller_has_kept_is_not_free_though_it_has_to_go_by_now() {
+fn kept_partitions_stay_owned_until_revoked() {
     let mut f = Fixture::with(&[0, 1, 2], true);
     f.answer(Some(&[0, 1]));
     assert_eq!(*f.member.give_up(true), of(&[0, 1]));
@@ -113,7 +114,7 @@ fn what_the_caller_has_kept_is_not_free_though_it_has_to_go_by_now() {
 }
 
 #[test]
-fn a_member_is_shown_that_it_has_nothing_when_that_lasts() {
+fn delivers_empty_assignment_after_idle_timeout() {
     let mut f = Fixture { member: Member::default(), keeps: false, now: Instant::now() };
     f.beat(Some(&[]));
     f.answer(None);
@@ -128,7 +129,7 @@ fn a_member_is_shown_that_it_has_nothing_when_that_lasts() {
 }
 
 #[test]
-fn everything_is_said_again_after_a_heartbeat_without_an_answer() {
+fn sends_full_heartbeat_after_failure() {
     let mut f = Fixture::with(&[0], false);
     f.member.unanswered();
     let report = f.beat(None);
@@ -138,7 +139,7 @@ fn everything_is_said_again_after_a_heartbeat_without_an_answer() {
 }
 
 #[test]
-fn another_subscription_is_reported_at_once() {
+fn reports_subscription_change_immediately() {
     let f = Fixture::with(&[0], false);
     let other = vec![Str::from_static("u")];
     assert_eq!(f.member.step(&other, false, f.now), Step::Report);

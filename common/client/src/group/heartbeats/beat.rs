@@ -1,4 +1,4 @@
-//! The heartbeats of a member, and what their answers mean.
+//! Sends heartbeats and handles their responses.
 
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -15,20 +15,19 @@ use crate::group::member::group_error;
 use crate::group::{Identity, LostReason};
 use crate::{ApiError, CallError, ClientError};
 
-/// Epochs with a meaning of their own: joining, leaving, and leaving for a while, as only a static member can.
+/// Sentinel epochs for joining, leaving, and a static member leaving temporarily.
 pub(super) const JOINING: i32 = 0;
 pub(super) const LEAVING: i32 = -1;
 const LEAVING_FOR_A_WHILE: i32 = -2;
-/// Pause behind a heartbeat that has changed something. It doubles up to the coordinator's interval: what the member waits for may
-/// depend on others, and it learns of it only by the next heartbeat.
+/// Heartbeat delay after a change. It doubles up to the coordinator's interval, so the member
+/// learns quickly when others release partitions.
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
-/// Longest wait for the answer to a farewell.
 pub(super) const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// When the next heartbeat is sent.
+/// Heartbeat scheduling.
 pub(super) struct Pace {
     interval: Duration,
-    /// Heartbeats in a row without a good answer.
+    /// Consecutive failed heartbeats.
     failures: u32,
 }
 
@@ -51,7 +50,7 @@ impl Pace {
         self.failures > 0
     }
 
-    /// How long to wait if there is nothing to say, after so many answers in a row that have changed nothing.
+    /// Returns the idle heartbeat delay after `unchanged` responses without a change.
     pub(super) fn pause(&self, shared: &Shared, unchanged: u32) -> Duration {
         match self.failures {
             0 => Backoff::new(FIRST_PAUSE, self.interval).delay(unchanged),
@@ -84,7 +83,7 @@ impl<'a> Beat<'a> {
         self.pace.pause(self.shared, member.unchanged())
     }
 
-    /// Sends one heartbeat. `None`: the membership goes on.
+    /// Sends one heartbeat. Returns `None` if the membership continues.
     pub(super) async fn send(
         &mut self,
         member: &mut Member,
@@ -115,18 +114,18 @@ impl<'a> Beat<'a> {
         self.end(error)
     }
 
-    /// The coordinator knows a member by this one's `group.instance.id`. It may be this one: the answer to its join was lost, or it
-    /// has given itself up without the coordinator's knowing. Whoever has the place is the one that can leave it.
+    /// Handles a `group.instance.id` that is already in use. The holder may be this member, after a
+    /// lost join response or an unnoticed departure. Only the holder can release it.
     async fn end_as_static(&self, error: ClientError) -> Option<End> {
         let left = say_leaving(self.shared, self.member_id.clone(), LEAVING_FOR_A_WHILE).await;
         let is_other = left.is_err_and(|e| e.code() == Some(ErrorCode::FENCED_INSTANCE_ID));
         let session = Duration::from_millis(self.shared.config.session_timeout_ms.into());
         match is_other {
-            // It has taken the place while this member was out of the group.
+            // Another member took the id while this one was out of the group.
             true if self.comes_back => {
                 Some(End::Lost(LostReason::Expelled(ErrorCode::FENCED_INSTANCE_ID)))
             }
-            // Or its process has died, and its session has to end first.
+            // The holder may have crashed, so allow its session to expire first.
             true if self.joining_since.elapsed() > 2 * session => Some(End::Refused(error)),
             _ => None,
         }
@@ -179,7 +178,7 @@ impl<'a> Beat<'a> {
         Ok(response)
     }
 
-    /// Whether an error ends the membership.
+    /// Returns how `error` ends the membership, if it does.
     fn end(&self, error: ClientError) -> Option<End> {
         let is_joining = self.epoch == JOINING;
         let code = match &error {
@@ -190,14 +189,16 @@ impl<'a> Beat<'a> {
             error => error.code(),
         };
         match code {
-            // A group whose members do not all follow the consumer protocol, or that must stay classic; an assignor that the
-            // coordinator does not have; or brokers that serve classic groups only.
+            // A group whose members do not all follow the consumer protocol, or that must stay
+            // classic; an assignor that the coordinator does not have; or brokers that serve
+            // classic groups only.
             Some(
                 ErrorCode::GROUP_ID_NOT_FOUND
                 | ErrorCode::UNSUPPORTED_ASSIGNOR
                 | ErrorCode::UNSUPPORTED_VERSION,
             ) if is_joining => Some(End::Classic),
-            // The coordinator knows the member from before. Those of earlier releases of Kafka let it in when its session is over.
+            // The coordinator still knows the member. Older Kafka versions admit it after its
+            // session expires.
             Some(ErrorCode::FENCED_MEMBER_EPOCH) if is_joining => None,
             Some(
                 code @ (ErrorCode::UNKNOWN_MEMBER_ID
@@ -206,7 +207,7 @@ impl<'a> Beat<'a> {
                 | ErrorCode::GROUP_ID_NOT_FOUND
                 | ErrorCode::UNSUPPORTED_VERSION),
             ) => Some(End::Lost(LostReason::Expelled(code))),
-            // The member has what it had, and goes on when it may read all topics or wants others.
+            // The member keeps its assignment and resumes once authorized or resubscribed.
             Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) => {
                 self.shared.protocol.failed(group_error(self.shared, error));
                 None
@@ -234,7 +235,7 @@ fn target(assigned: Assigned) -> Assignment {
     topics.map(|topic| (topic.topic_id, topic.partitions.into_iter().collect())).collect()
 }
 
-/// Tells the coordinator, once, that the member goes. A static member is expected back unless it leaves for good.
+/// Sends one leave heartbeat. A static member is expected back unless it leaves permanently.
 pub(super) async fn leave(shared: &Shared) {
     let identity = std::mem::replace(&mut *shared.identity.lock(), Identity::NOBODY);
     if identity.member_id.is_empty() {

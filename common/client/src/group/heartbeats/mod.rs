@@ -1,7 +1,7 @@
-//! Membership of a group whose coordinator assigns the partitions itself (KIP-848, `group.protocol=consumer`).
+//! Group membership with server-side assignment (KIP-848, `group.protocol=consumer`).
 //!
-//! There is one request, the heartbeat. `assignment` decides, without I/O, what it says and what follows from the answer;
-//! `beat` sends it; this file is the task, from joining to leaving. `streams` does the same for the tasks of a streams group.
+//! The heartbeat is the only request. `assignment` is the state machine, `beat` sends heartbeats,
+//! and this file is the member task. `streams` is the equivalent for streams groups.
 
 mod assignment;
 mod beat;
@@ -21,44 +21,43 @@ use crate::{ClientError, TopicPartition};
 use assignment::{Assignment, Member, Step};
 use beat::Beat;
 
-/// Pause before a topic that this client's brokers do not know yet is looked up again.
+/// Backoff before retrying the lookup of an unknown topic.
 const NAME_PAUSE: Duration = Duration::from_millis(200);
-/// Longest wait for the names of topics.
+/// Timeout for resolving topic names.
 const NAME_LIMIT: Duration = Duration::from_secs(2);
 
 const SESSION_TIMEOUT: &str = "consumer.session.timeout.ms";
-/// Age at which the group's session timeout is asked for anew: it can be changed at any time.
+/// Refresh interval of the group's session timeout, which is a dynamic config.
 const SESSION_MAX_AGE: Duration = Duration::from_secs(300);
 
 /// A consumer whose group's coordinator assigns the partitions.
 pub(crate) trait AssignedConsumer: GroupProtocol {
-    /// The topics that it wants.
     fn topics(&self) -> Vec<Str>;
 
-    /// The coordinator's assignor that it asks for.
+    /// Returns the requested server-side assignor.
     fn assignor(&self) -> Str;
 
-    /// Whether it can keep partitions while others go.
+    /// Returns whether the consumer rebalances incrementally.
     fn keeps(&self) -> bool;
 
-    /// Gives up all partitions but these. Heartbeats go on until the future ends.
+    /// Revokes all partitions except `staying`. Heartbeats continue meanwhile.
     fn give_up(&self, staying: Vec<TopicPartition>) -> BoxFuture<'_, ()>;
 
-    /// These partitions are the consumer's now, all of them.
+    /// Delivers the complete new assignment.
     fn take(&self, partitions: Vec<TopicPartition>);
 }
 
-/// What ends a membership.
+/// Reason that a membership ended.
 enum End {
     Stopped,
     Lost(LostReason),
-    /// The group, or what the consumer asks for, needs the classic protocol.
+    /// The group or the consumer's settings require the classic protocol.
     Classic,
-    /// The coordinator refuses the member for good.
+    /// The coordinator rejected the member with a fatal error.
     Refused(ClientError),
 }
 
-/// Runs until the membership is given up, under whichever protocol the cluster and the group allow.
+/// Runs the member until it leaves, using a protocol that the cluster and group support.
 pub(super) async fn run(shared: Arc<Shared>, consumer: Arc<dyn AssignedConsumer>) {
     // The member keeps its id for life, so that the coordinator recognises it.
     let member_id = Str::from(Uuid::from_random(fastrand::u128(..)).to_string());
@@ -70,7 +69,7 @@ pub(super) async fn run(shared: Arc<Shared>, consumer: Arc<dyn AssignedConsumer>
             is_offered = is_offered(&shared) => is_offered,
         };
         let end = if is_offered {
-            // Only now is there somebody to say farewell to.
+            // A leave request is needed only from this point.
             shared.set_identity(member_id.clone(), -1);
             live(&shared, &*consumer, &member_id, was_member).await
         } else {
@@ -96,7 +95,7 @@ pub(super) async fn run(shared: Arc<Shared>, consumer: Arc<dyn AssignedConsumer>
     shared.ended.cancel();
 }
 
-/// Whether the coordinator assigns partitions: its cluster has finalized that.
+/// Returns whether the cluster has enabled server-side assignment.
 async fn is_offered(shared: &Shared) -> bool {
     let coordinator = &shared.coordinator;
     let mut attempt = 0;
@@ -117,7 +116,7 @@ async fn is_offered(shared: &Shared) -> bool {
     }
 }
 
-/// One membership, from joining the group to its end.
+/// Runs one membership from join to end.
 async fn live(
     shared: &Arc<Shared>,
     consumer: &dyn AssignedConsumer,
@@ -160,7 +159,7 @@ async fn live(
                 let names_of = names_of(shared, member.target(), &topics);
                 let found = tokio::select! {
                     () = shared.stop.cancelled() => return End::Stopped,
-                    // Heartbeats must go on.
+                    // The lookup must not block heartbeats.
                     found = tokio::time::timeout(NAME_LIMIT, names_of) => found.ok().flatten(),
                 };
                 match found {
@@ -189,10 +188,9 @@ async fn live(
     }
 }
 
-/// Names of topics by their ids.
 type Names = HashMap<Uuid, Str>;
 
-/// The names of the topics in an assignment; `None` when not all of them are known yet.
+/// Resolves an assignment's topic names. Returns `None` if any is unknown.
 async fn names_of(shared: &Shared, assignment: &Assignment, topics: &[Str]) -> Option<Names> {
     let client = &shared.coordinator.client;
     let find = || {
@@ -217,7 +215,7 @@ fn with_names(assignment: &Assignment, names: &Names) -> Vec<TopicPartition> {
     partitions
 }
 
-/// Reports that the coordinator refuses the member, and waits until it is to try again. `leave` sends the heartbeat by which it leaves.
+/// Reports a rejection and waits for the retry. `leave` sends the leave heartbeat.
 async fn refuse(shared: &Shared, error: ClientError, leave: impl Future<Output = ()>) {
     let was_member = shared.identity.lock().generation >= 0;
     if was_member {
@@ -235,7 +233,7 @@ async fn lose(shared: &Shared, reason: LostReason, leave: impl Future<Output = (
     tracing::warn!(group = shared.config.group_id, ?reason, "out of the group");
     match reason {
         LostReason::NotAlive => leave.await,
-        // The coordinator knows the member still, and takes only such requests as classic members send.
+        // The coordinator still knows the member but accepts only classic requests.
         LostReason::Expelled(ErrorCode::UNSUPPORTED_VERSION) => {
             member::leave(shared, &shared.coordinator).await;
         }

@@ -1,4 +1,4 @@
-//! How long the coordinator waits for a member's heartbeats. It says so nowhere but in the group's configs.
+//! Discovery of the session timeout, which is exposed only in the group's configs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::admin::configs::GROUP;
 use crate::cluster::Retry;
 use crate::{ApiError, Client, ClientError};
 
-/// Takes note of the group's session timeout, which is its config `key`. Who may not see it goes on with the member's own setting.
+/// Reads the session timeout from the group config `key`. Keeps the local setting if unauthorized.
 pub(super) async fn learn(shared: Arc<Shared>, key: &'static str) {
     let resource = DescribeConfigsResource {
         resource_type: GROUP,
@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_timeout_is_taken_for_one() {
+    fn accepts_only_valid_timeout() {
         let group = |name: &'static str, value: Option<&'static str>| {
             let config = DescribeConfigsResourceResult {
                 name: name.into(),

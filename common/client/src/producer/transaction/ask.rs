@@ -1,4 +1,4 @@
-//! Asks coordinators, again and again for as long as that may help and the producer may wait.
+//! Coordinator requests, retried until the producer's timeout.
 
 use std::time::Duration;
 
@@ -12,10 +12,10 @@ use crate::ClientError;
 use crate::cluster::Retry;
 use crate::group::coordinator::Coordinator;
 
-/// A request, how it is sent, and where its answer says what went wrong.
+/// A request, its send options and the accessor for its error code.
 pub(super) struct Question<'a, R: Request> {
     pub(super) call: Call,
-    /// The method of the producer that needs the answer.
+    /// Name of the calling producer method.
     pub(super) method: &'static str,
     pub(super) request: &'a R,
     pub(super) max_version: i16,
@@ -23,7 +23,7 @@ pub(super) struct Question<'a, R: Request> {
 }
 
 impl Context {
-    /// Which protocol the cluster speaks now.
+    /// Returns the cluster's current transaction protocol.
     pub(super) async fn protocol(
         &self,
         shared: &Shared,
@@ -44,8 +44,8 @@ impl Context {
         }
     }
 
-    /// Asks until there is an answer that another try would not change. What ends the transaction, or the producer, is noted in
-    /// the machine.
+    /// Retries until success or a non-retriable error. Records abortable and fatal errors in the
+    /// state machine.
     pub(super) async fn ask<R: Request>(
         &self,
         shared: &Shared,
@@ -72,7 +72,7 @@ impl Context {
                 None => Verdict::Fatal,
             };
             let waited = match verdict {
-                // The transaction before has yet to end everywhere.
+                // The previous transaction is still completing.
                 Verdict::Again if error.code() == Some(ErrorCode::CONCURRENT_TRANSACTIONS) => {
                     retry.again_soon(error).await
                 }
@@ -95,7 +95,7 @@ impl Context {
             Verdict::Fatal => TransactionError::Fatal(cause.into()),
             Verdict::Abort | Verdict::Again => TransactionError::Abortable(cause.into()),
         };
-        // The first identity may be asked for again, when whatever was wrong has been put right.
+        // Initialization may be retried once the cause is fixed.
         if call != Call::Init || verdict == Verdict::Fenced {
             shared.with_transaction(self, |transaction| transaction.fail(error.clone()));
         }
@@ -111,7 +111,7 @@ fn unfinished(shared: &Shared, call: &'static str, last: ClientError) -> Transac
     TransactionError::Unfinished { call, waited_ms: shared.config.max_block_ms, last }
 }
 
-/// What cannot be put into the transaction in time is missing in it: it must not be committed.
+/// Makes a timeout abortable, because an incomplete transaction must not commit.
 pub(super) fn abortable(error: TransactionError) -> TransactionError {
     match error {
         TransactionError::Unfinished { last, .. } => TransactionError::Abortable(last.into()),

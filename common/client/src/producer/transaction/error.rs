@@ -2,7 +2,7 @@
 
 use crate::{ClientError, ProduceError};
 
-/// What a transaction failed by.
+/// Cause of a transaction failure.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum TransactionCause {
@@ -14,12 +14,12 @@ pub enum TransactionCause {
     Client(#[from] ClientError),
 }
 
-/// Why a call of a transactional producer failed. Each kind asks something else of the caller.
+/// Error of a transactional producer. Each variant needs different handling.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum TransactionError {
-    /// Another producer has begun with the same transactional id, or the coordinator has aborted a transaction that took longer
-    /// than its timeout. Nothing that this producer does counts any more: close it.
+    /// Another producer took the transactional id, or the transaction timed out. Close this
+    /// producer.
     #[error(
         "another producer has taken over transactional id {0}, or the transaction has timed out"
     )]
@@ -30,14 +30,14 @@ pub enum TransactionError {
     /// The transaction cannot be committed: abort it. Then the next one can begin.
     #[error("the transaction must be aborted: {0}")]
     Abortable(TransactionCause),
-    /// The time is up, and whether the call has had its effect is not known: call the same method again.
+    /// The call timed out with an unknown outcome. Retry the same method.
     #[error("{call} is not finished within {waited_ms} ms and must be called again: {last}")]
     Unfinished {
         /// The method.
         call: &'static str,
-        /// How long it has tried.
+        /// Time spent retrying.
         waited_ms: u32,
-        /// What went wrong last.
+        /// The last error.
         last: ClientError,
     },
     /// The method cannot be called now.
@@ -45,23 +45,23 @@ pub enum TransactionError {
     OutOfOrder {
         /// The method.
         call: &'static str,
-        /// What the producer is doing.
+        /// The producer's current state.
         when: &'static str,
     },
 }
 
 impl TransactionError {
-    /// Whether the producer has to be closed.
+    /// Returns whether the producer must be closed.
     pub fn is_fatal(&self) -> bool {
         matches!(self, Self::Fenced(_) | Self::Fatal(_))
     }
 
-    /// Whether [`crate::TransactionalProducer::abort_transaction`] makes the producer usable again.
+    /// Returns whether [`crate::TransactionalProducer::abort_transaction`] recovers the producer.
     pub fn is_abortable(&self) -> bool {
         matches!(self, Self::Abortable(_))
     }
 
-    /// Whether the same method has to be called again.
+    /// Returns whether the same method must be retried.
     pub fn is_retriable(&self) -> bool {
         matches!(self, Self::Unfinished { .. })
     }

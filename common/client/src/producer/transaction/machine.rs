@@ -1,8 +1,8 @@
-//! What a transactional producer may do now, and what the coordinator has to be asked. No I/O.
+//! State machine of a transactional producer, without I/O.
 //!
-//! There are two protocols. In the first one the coordinator must be told of each partition before it is written to, and an
-//! aborted transaction leaves doubts about sequence numbers, which a higher producer epoch ends. In the second one (KIP-890)
-//! writing adds the partition, and the end of each transaction raises the epoch.
+//! There are two protocols. In the first, partitions are added explicitly, and an abort needs an
+//! epoch bump to reset sequence numbers. In the second (KIP-890), producing adds the partition and
+//! every transaction ends with an epoch bump.
 
 use std::collections::HashSet;
 
@@ -11,7 +11,7 @@ use super::verdict::{self, Verdict};
 use crate::producer::identity::Identity;
 use crate::{ProduceError, TopicPartition};
 
-/// Which protocol the cluster speaks: the finalized level of `transaction.version`.
+/// Transaction protocol, determined by the finalized `transaction.version`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::producer) enum Protocol {
     First,
@@ -26,21 +26,21 @@ impl Protocol {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
-    /// Without an identity.
+    /// Not initialized.
     New,
     Ready,
     Open,
-    /// The end of the transaction was asked for, and is not confirmed.
+    /// A commit or abort was requested but not confirmed.
     Ending {
         commit: bool,
     },
 }
 
-/// Whether the coordinator knows of the transaction, so that it must know of its end.
+/// Whether the coordinator knows of the transaction, which then needs EndTxn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Known {
     No,
-    /// It was asked to begin it, and has not answered. Only in the first protocol.
+    /// An add request got no response. First protocol only.
     Perhaps,
     Yes,
 }
@@ -49,7 +49,7 @@ enum Known {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct ToEnd {
     pub(super) identity: Identity,
-    /// The coordinator may not know of any.
+    /// Whether the coordinator may be unaware of the transaction.
     pub(super) in_doubt: bool,
 }
 
@@ -59,12 +59,12 @@ pub(in crate::producer) struct Transaction {
     protocol: Protocol,
     identity: Option<Identity>,
     stage: Stage,
-    /// Why the transaction, or the producer, cannot go on.
+    /// The abortable or fatal error.
     failure: Option<TransactionError>,
     /// Partitions that the coordinator knows to be in the transaction.
     added: HashSet<TopicPartition>,
     known: Known,
-    /// Something of an earlier transaction may still be on its way: the epoch must be raised first.
+    /// Whether the epoch must be bumped because earlier requests may still be in flight.
     stale: bool,
 }
 
@@ -90,22 +90,23 @@ impl Transaction {
         self.protocol
     }
 
-    /// Whether the producer has to ask for an identity now.
+    /// Checks that the producer can be initialized now.
     pub(super) fn start_init(&self, call: &'static str) -> Result<(), TransactionError> {
         self.check_fatal()?;
         if self.stage == Stage::New { Ok(()) } else { Err(self.out_of_order(call)) }
     }
 
-    /// Takes an identity: the first one, or the same with a higher epoch.
+    /// Sets the initial identity or a bumped epoch.
     pub(super) fn set_identity(&mut self, identity: Identity, protocol: Protocol) {
         (self.identity, self.protocol) = (Some(identity), protocol);
         (self.stage, self.stale) = (Stage::Ready, false);
     }
 
-    /// Begins a transaction under the protocol that the cluster speaks now.
+    /// Begins a transaction with the cluster's current protocol.
     ///
     /// # Errors
-    /// When a transaction cannot begin. `Ok(Some)` asks for a higher epoch of this identity, and for another try.
+    /// If a transaction cannot begin. On `Ok(Some)`, the caller must bump that identity's epoch and
+    /// retry.
     pub(super) fn begin(
         &mut self,
         call: &'static str,
@@ -122,7 +123,7 @@ impl Transaction {
         Ok(None)
     }
 
-    /// Whether records and offsets are taken now.
+    /// Checks that the transaction accepts records and offsets.
     pub(in crate::producer) fn check_open(
         &self,
         call: &'static str,
@@ -134,12 +135,12 @@ impl Transaction {
         }
     }
 
-    /// Whether the coordinator must be told of a partition before it is written to.
+    /// Returns whether `partition` must be added before producing to it.
     pub(in crate::producer) fn must_add(&self, partition: &TopicPartition) -> bool {
         self.protocol == Protocol::First && !self.added.contains(partition)
     }
 
-    /// The coordinator is asked to add something to the transaction.
+    /// Records that an add request is being sent.
     pub(super) fn asked_to_add(&mut self) {
         self.known = self.known.max(Known::Perhaps);
     }
@@ -149,17 +150,17 @@ impl Transaction {
         self.set_begun();
     }
 
-    /// The coordinator knows of the transaction, or learns of it by what is sent.
+    /// Records that the coordinator knows of the transaction, or will through a request.
     pub(in crate::producer) fn set_begun(&mut self) {
         self.known = Known::Yes;
     }
 
-    /// Whether nothing more of the transaction is sent to partitions.
+    /// Returns whether the transaction has stopped sending records.
     pub(in crate::producer) fn has_stopped(&self) -> bool {
         self.failure.is_some() || self.stage == (Stage::Ending { commit: false })
     }
 
-    /// Takes note of a record that was not written.
+    /// Handles a failed record.
     pub(in crate::producer) fn record_failed(&mut self, error: &ProduceError) {
         let cause = TransactionCause::from(error.clone());
         self.fail(match verdict::of_record(error) {
@@ -169,7 +170,7 @@ impl Transaction {
         });
     }
 
-    /// Takes note of a failure. The first one stays, unless a later one is fatal.
+    /// Records a failure. Only a fatal error replaces an earlier one.
     pub(in crate::producer) fn fail(&mut self, error: TransactionError) {
         let is_open = matches!(self.stage, Stage::Open | Stage::Ending { commit: true });
         let counts = match &self.failure {
@@ -182,7 +183,7 @@ impl Transaction {
         }
     }
 
-    /// Takes no more records for the transaction: it is to be committed or aborted. May be called again until that is done.
+    /// Stops accepting records before a commit or abort. May be repeated until that completes.
     pub(super) fn start_end(
         &mut self,
         call: &'static str,
@@ -202,7 +203,8 @@ impl Transaction {
         Ok(())
     }
 
-    /// What the coordinator has to end; `None` when it knows of nothing. Only when every record has an outcome.
+    /// Returns the transaction to end, or `None` if EndTxn is unnecessary. All records must be
+    /// complete.
     pub(super) fn to_end(&self) -> Result<Option<ToEnd>, TransactionError> {
         self.check_fatal()?;
         match &self.failure {
@@ -215,7 +217,7 @@ impl Transaction {
         }
     }
 
-    /// The transaction has ended. `identity`: under which the next one begins, if the coordinator has said so.
+    /// Completes the transaction. `identity` is the next one's, if the coordinator returned it.
     pub(super) fn ended(&mut self, identity: Option<Identity>) {
         let aborted = self.stage == (Stage::Ending { commit: false });
         self.stale = aborted && self.protocol == Protocol::First;
@@ -226,7 +228,8 @@ impl Transaction {
         self.added.clear();
     }
 
-    /// How the transaction has to end that has not, if there is one: it is committed only if that was asked for.
+    /// Returns whether to commit the unfinished transaction, if any. True only if a commit was
+    /// requested.
     pub(super) fn left_open(&self) -> Option<bool> {
         self.check_fatal().ok()?;
         match self.stage {

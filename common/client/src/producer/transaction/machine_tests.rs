@@ -27,7 +27,7 @@ fn refused(code: ErrorCode) -> ProduceError {
 }
 
 #[test]
-fn calls_have_an_order() {
+fn rejects_out_of_order_calls() {
     let is_early = |result: Result<(), TransactionError>| {
         matches!(result, Err(TransactionError::OutOfOrder { .. }))
     };
@@ -46,7 +46,7 @@ fn calls_have_an_order() {
 }
 
 #[test]
-fn an_end_that_is_in_doubt_can_only_be_asked_for_again() {
+fn unconfirmed_end_can_only_be_retried() {
     for commit in [true, false] {
         let mut transaction = open(Protocol::Second);
         transaction.set_begun();
@@ -61,14 +61,14 @@ fn an_end_that_is_in_doubt_can_only_be_asked_for_again() {
 }
 
 #[test]
-fn the_coordinator_need_not_end_what_it_does_not_know_of() {
+fn empty_transaction_needs_no_end_txn() {
     let mut transaction = open(Protocol::Second);
     transaction.start_end("commit", true).unwrap();
     assert_eq!(transaction.to_end().unwrap(), None);
 }
 
 #[test]
-fn it_has_to_end_what_it_was_asked_to_begin_though_it_has_not_answered() {
+fn unconfirmed_add_requires_end_txn() {
     let mut transaction = open(Protocol::First);
     transaction.asked_to_add();
     transaction.start_end("commit", true).unwrap();
@@ -82,7 +82,7 @@ fn it_has_to_end_what_it_was_asked_to_begin_though_it_has_not_answered() {
 }
 
 #[test]
-fn what_is_left_open_is_committed_only_if_that_was_asked_for() {
+fn unfinished_transaction_commits_only_if_requested() {
     assert_eq!(ready(Protocol::Second).left_open(), None);
     let mut transaction = open(Protocol::Second);
     assert_eq!(transaction.left_open(), Some(false));
@@ -95,7 +95,7 @@ fn what_is_left_open_is_committed_only_if_that_was_asked_for() {
 }
 
 #[test]
-fn after_a_failed_record_only_an_abort_helps() {
+fn failed_record_requires_abort() {
     let mut transaction = open(Protocol::Second);
     transaction.set_begun();
     transaction.record_failed(&refused(ErrorCode::MESSAGE_TOO_LARGE));
@@ -110,7 +110,7 @@ fn after_a_failed_record_only_an_abort_helps() {
 }
 
 #[test]
-fn a_record_that_fails_while_its_transaction_is_committed_prevents_that() {
+fn record_failure_during_commit_prevents_commit() {
     let mut transaction = open(Protocol::Second);
     transaction.set_begun();
     transaction.start_end("commit", true).unwrap();
@@ -122,7 +122,7 @@ fn a_record_that_fails_while_its_transaction_is_committed_prevents_that() {
 }
 
 #[test]
-fn a_replaced_producer_can_do_nothing_more() {
+fn fenced_producer_rejects_all_calls() {
     let mut transaction = open(Protocol::Second);
     transaction.record_failed(&refused(ErrorCode::MESSAGE_TOO_LARGE));
     transaction.fail(TransactionError::Fenced("t".to_owned()));
@@ -156,7 +156,7 @@ fn the_first_protocol_adds_partitions_and_raises_the_epoch_after_an_abort() {
 }
 
 #[test]
-fn a_cluster_that_changes_to_the_second_protocol_is_followed_under_a_higher_epoch() {
+fn upgrade_to_second_protocol_bumps_epoch() {
     let mut transaction = ready(Protocol::First);
     assert_eq!(transaction.begin("begin", Protocol::Second).unwrap(), Some(FIRST));
     transaction.set_identity(RAISED, Protocol::Second);

@@ -1,8 +1,8 @@
-//! The transactional producer: what it writes between a beginning and an end counts as a whole or not at all.
+//! The transactional producer, which writes records atomically.
 //!
-//! `machine` decides what may be done, without I/O, and `verdict` what an error means; `ask` and `requests` ask the coordinators;
-//! `offsets` puts a group's offsets into the transaction. The machine lives in the accumulator, under its lock: a record is
-//! taken, or the transaction is being ended.
+//! `machine` is the state machine and `verdict` classifies errors. `ask` and `requests` call the
+//! coordinators, and `offsets` adds a group's offsets. The machine is under the accumulator's lock,
+//! so an append cannot race with the end of a transaction.
 
 mod ask;
 mod error;
@@ -26,18 +26,19 @@ pub use error::{TransactionCause, TransactionError};
 pub(super) use machine::{Protocol, Transaction};
 use verdict::Call;
 
-/// Who a transactional producer is.
+/// Configuration of a transactional producer.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct TransactionConfig {
-    /// Names the producer across restarts: whoever begins with this id replaces the one before.
+    /// Identifies the producer across restarts. A new producer with this id fences the previous
+    /// one.
     pub transactional_id: String,
     /// The coordinator aborts a transaction that takes longer. Default 60 000.
     pub transaction_timeout_ms: u32,
 }
 
 impl TransactionConfig {
-    /// Defaults for an id.
+    /// Creates a default config for `transactional_id`.
     pub fn new(transactional_id: impl Into<String>) -> Self {
         Self { transactional_id: transactional_id.into(), transaction_timeout_ms: 60_000 }
     }
@@ -45,10 +46,11 @@ impl TransactionConfig {
 
 /// Writes records in transactions. Clones are handles of the same producer.
 ///
-/// [`Self::init_transactions`] comes first, once. Then each transaction is [`Self::begin_transaction`], any number of
-/// [`Self::send`] and [`Self::send_offsets_to_transaction`], and [`Self::commit_transaction`] or [`Self::abort_transaction`].
-/// [`TransactionError`] says what to do after a failure. [`Self::close`] comes last: readers of committed records wait for a transaction
-/// that is left open until the coordinator aborts it.
+/// Call [`Self::init_transactions`] once. For each transaction, call [`Self::begin_transaction`],
+/// any number of [`Self::send`] and [`Self::send_offsets_to_transaction`], then
+/// [`Self::commit_transaction`] or [`Self::abort_transaction`]. See [`TransactionError`] for error
+/// handling. Finish with [`Self::close`], because an open transaction blocks `read_committed`
+/// consumers until the coordinator aborts it.
 ///
 /// The [crate's documentation](crate) has an example.
 #[derive(Debug, Clone)]
@@ -57,20 +59,20 @@ pub struct TransactionalProducer {
     context: Arc<Context>,
 }
 
-/// What the requests to coordinators need.
+/// Shared state for coordinator requests.
 #[derive(Debug)]
 pub(super) struct Context {
     pub(super) transactional_id: Str,
     config: TransactionConfig,
     coordinator: Coordinator,
-    /// Of the group whose offsets were put into a transaction last.
+    /// Coordinator of the group whose offsets were last sent.
     group: Mutex<Option<Arc<Coordinator>>>,
-    /// One request at a time: what came behind a transaction's end would belong to the next one.
+    /// Serializes requests, so that none slips into the next transaction.
     turn: tokio::sync::Mutex<()>,
 }
 
 impl TransactionalProducer {
-    /// A producer that is idempotent and waits for all in-sync replicas, whatever `config` says about it. It connects with
+    /// Creates a producer, forcing idempotence and `acks=all`. It connects in
     /// [`Self::init_transactions`].
     pub fn new(client: &Client, config: ProducerConfig, transactions: TransactionConfig) -> Self {
         let context = Arc::new(Context {
@@ -90,7 +92,8 @@ impl TransactionalProducer {
         Self { producer, context }
     }
 
-    /// Replaces an earlier producer with the same transactional id, and waits until its last transaction has ended.
+    /// Fences any earlier producer with the same transactional id and waits for its transaction to
+    /// end.
     pub async fn init_transactions(&self) -> Result<(), TransactionError> {
         let call = "init_transactions";
         let _turn = self.context.turn.lock().await;
@@ -101,8 +104,8 @@ impl TransactionalProducer {
         Ok(())
     }
 
-    /// Begins a transaction. Asks the coordinator, for a new epoch, only after an abort on a cluster of before KIP-890, or when the
-    /// cluster's `transaction.version` has changed to the other protocol.
+    /// Begins a transaction. Requests a new epoch only after an abort on a pre-KIP-890 cluster, or
+    /// after `transaction.version` switches protocol.
     pub async fn begin_transaction(&self) -> Result<(), TransactionError> {
         let call = "begin_transaction";
         let _turn = self.context.turn.lock().await;
@@ -116,12 +119,14 @@ impl TransactionalProducer {
         }
     }
 
-    /// As [`Producer::send`], as a part of the transaction. A record that fails makes the transaction fail.
+    /// As [`Producer::send`], as a part of the transaction. A record that fails makes the
+    /// transaction fail.
     pub async fn send(&self, record: ProducerRecord) -> Result<Delivery, TransactionError> {
         self.as_part(self.producer.send(record)).await
     }
 
-    /// As [`Producer::send_all`], as a part of the transaction. A record that fails makes the transaction fail.
+    /// As [`Producer::send_all`], as a part of the transaction. A record that fails makes the
+    /// transaction fail.
     pub async fn send_all(
         &self,
         records: &[ProducerRecord],
@@ -149,7 +154,7 @@ impl TransactionalProducer {
         Err(TransactionError::Abortable(error.into()))
     }
 
-    /// Waits until all records that were taken so far are written. Committing does that, too.
+    /// Waits until all enqueued records are written. A commit also does this.
     pub async fn flush(&self) -> Result<(), TransactionError> {
         let flushed = self.producer.flush().await;
         flushed.map_err(|error| match self.with(|transaction| transaction.check_open("flush")) {
@@ -158,13 +163,13 @@ impl TransactionalProducer {
         })
     }
 
-    /// Waits until all records are written, and commits the transaction: they count from now on, and so do the offsets. Whoever does
-    /// not wait for the end, or gets [`TransactionError::Unfinished`], has to call it again.
+    /// Flushes and commits the transaction's records and offsets. Call it again if it is cancelled
+    /// or returns [`TransactionError::Unfinished`].
     pub async fn commit_transaction(&self) -> Result<(), TransactionError> {
         self.end("commit_transaction", true).await
     }
 
-    /// Gives up the transaction: nothing of it will be seen by who reads committed records.
+    /// Aborts the transaction, which hides its records from `read_committed` consumers.
     pub async fn abort_transaction(&self) -> Result<(), TransactionError> {
         self.end("abort_transaction", false).await
     }
@@ -172,7 +177,7 @@ impl TransactionalProducer {
     async fn end(&self, call: &'static str, commit: bool) -> Result<(), TransactionError> {
         let _turn = self.context.turn.lock().await;
         self.with(|transaction| transaction.start_end(call, commit))?;
-        // What fails is noted in the transaction.
+        // Failures are recorded in the transaction state.
         let _ = self.producer.flush().await;
         let identity = match self.with(|transaction| transaction.to_end())? {
             Some(known) => self.context.end(self.shared(), call, known, commit).await?,
@@ -182,12 +187,13 @@ impl TransactionalProducer {
         Ok(())
     }
 
-    /// Ends the producer. A transaction that is open is aborted, unless [`Self::commit_transaction`] was called: then that is finished.
+    /// Closes the producer. Completes a pending [`Self::commit_transaction`], or else aborts an
+    /// open transaction.
     pub async fn close(&self) -> Result<(), TransactionError> {
         let mut closed = Ok(());
         while let Some(commit) = self.with(|transaction| transaction.left_open()) {
             let ended = self.end("close", commit).await;
-            // What cannot be committed is aborted.
+            // Abort if the commit failed with an abortable error.
             let goes_on = ended.as_ref().is_err_and(TransactionError::is_abortable);
             closed = closed.and(ended);
             if !goes_on {
@@ -208,7 +214,7 @@ impl TransactionalProducer {
 }
 
 impl Shared {
-    /// Does something with the transaction, while no record is taken or sent.
+    /// Runs `act` on the transaction under the accumulator's lock.
     fn with_transaction<T>(&self, context: &Context, act: impl FnOnce(&mut Transaction) -> T) -> T {
         let mut accumulator = self.accumulator.lock();
         act(accumulator
@@ -218,7 +224,7 @@ impl Shared {
 }
 
 impl Context {
-    /// Has the partition in the transaction before a record is taken for it.
+    /// Adds the partition to the transaction before a record is enqueued for it.
     pub(super) async fn add(
         &self,
         shared: &Shared,

@@ -1,4 +1,4 @@
-//! A group's offsets as a part of a transaction: they count when it is committed.
+//! Transactional offset commits.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ use crate::{ClientError, TopicPartition};
 /// Highest version of TxnOffsetCommit that does not add the group to the transaction.
 const COMMIT_WITHOUT_ADDING: i16 = 4;
 
-/// Makes the transaction fail when the offsets did not get into it, also when the caller stops waiting.
+/// Guard that fails the transaction if the offsets are not added, even on cancellation.
 struct Missing<'a> {
     shared: &'a Shared,
     context: &'a Context,
@@ -37,9 +37,9 @@ impl Drop for Missing<'_> {
 }
 
 impl TransactionalProducer {
-    /// Commits offsets for a consumer's group when the transaction is committed: of each partition the offset of the *next*
-    /// record to be read. `group` comes from [`crate::Consumer::group_metadata`]: if the group has gone on without that member,
-    /// the transaction fails.
+    /// Adds to the transaction the offset of the *next* record to read from each partition. `group`
+    /// comes from [`crate::Consumer::group_metadata`]. The transaction fails if that member has
+    /// been fenced.
     pub async fn send_offsets_to_transaction(
         &self,
         offsets: &[(TopicPartition, i64)],

@@ -1,4 +1,4 @@
-//! The requests to the coordinator of a producer's transactions.
+//! Requests to the transaction coordinator.
 
 use protocol::ErrorCode;
 use protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
@@ -18,7 +18,7 @@ const ADD_PARTITIONS_BY_PRODUCER: i16 = 3;
 const END_WITHOUT_NEW_EPOCH: i16 = 4;
 
 impl Context {
-    /// Asks for an identity, or for a higher epoch of an earlier one.
+    /// Requests a producer id or an epoch bump.
     pub(super) async fn obtain_identity(
         &self,
         shared: &Shared,
@@ -82,7 +82,7 @@ impl Context {
         Ok(())
     }
 
-    /// Ends the transaction. Gives the identity of the next one, if the coordinator chooses that.
+    /// Sends EndTxn. Returns the next identity if the coordinator assigns one.
     pub(super) async fn end(
         &self,
         shared: &Shared,
@@ -108,7 +108,7 @@ impl Context {
             code: match in_doubt {
                 false => |response| response.error_code,
                 true => |response| match ErrorCode(response.error_code) {
-                    // There is none.
+                    // The coordinator has no open transaction.
                     ErrorCode::INVALID_TXN_STATE => ErrorCode::NONE.0,
                     code => code.0,
                 },

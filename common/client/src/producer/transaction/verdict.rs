@@ -1,4 +1,4 @@
-//! What the answers of coordinators and leaders mean for a transaction.
+//! Classification of coordinator and leader errors in a transaction.
 
 use protocol::ErrorCode;
 
@@ -14,20 +14,19 @@ pub(in crate::producer) enum Call {
     End { commit: bool },
 }
 
-/// What follows from an error.
+/// Consequence of an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::producer) enum Verdict {
     /// The same request may succeed later.
     Again,
     /// The transaction can only be aborted.
     Abort,
-    /// The producer has been replaced.
     Fenced,
-    /// The producer can do no more.
+    /// The producer must be closed.
     Fatal,
 }
 
-/// What an error code in the answer to a request means.
+/// Classifies the error code of a response.
 pub(in crate::producer) fn of_answer(call: Call, code: ErrorCode) -> Verdict {
     match code {
         _ if code.is_retriable() => Verdict::Again,
@@ -35,7 +34,7 @@ pub(in crate::producer) fn of_answer(call: Call, code: ErrorCode) -> Verdict {
         ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED
         | ErrorCode::INVALID_TXN_STATE
         | ErrorCode::INVALID_PRODUCER_ID_MAPPING => Verdict::Fatal,
-        // To abort again would fail in the same way.
+        // Another abort would fail in the same way.
         _ if call == (Call::End { commit: false }) => Verdict::Fatal,
         ErrorCode::TRANSACTION_ABORTABLE | ErrorCode::UNKNOWN_PRODUCER_ID => Verdict::Abort,
         // The other errors are about a partition, or about the group or its member.
@@ -56,8 +55,8 @@ pub(in crate::producer) fn of_answer(call: Call, code: ErrorCode) -> Verdict {
     }
 }
 
-/// What it means that a record was not written. The leader that refuses the epoch may be right or lag behind: the coordinator
-/// says which when the transaction is aborted.
+/// Classifies a record failure. A leader that rejects the epoch may be stale, so the coordinator
+/// decides on abort.
 pub(in crate::producer) fn of_record(error: &ProduceError) -> Verdict {
     match error {
         ProduceError::Refused { error, .. } => match error.code {
@@ -78,7 +77,7 @@ mod tests {
     use crate::{ApiError, TopicPartition};
 
     #[test]
-    fn errors_of_coordinators_mean_what_they_mean_to_kafkas_java_client() {
+    fn classifies_coordinator_errors_like_java_client() {
         let (commit, abort) = (Call::End { commit: true }, Call::End { commit: false });
         let table = [
             (Call::Init, ErrorCode::CONCURRENT_TRANSACTIONS, Verdict::Again),
@@ -105,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_record_ends_its_transaction_and_a_refused_producer_itself() {
+    fn record_errors_are_abortable_and_producer_errors_are_fatal() {
         let refused = |code| ProduceError::Refused {
             partition: TopicPartition::new("t", 0),
             error: ApiError::new(code),

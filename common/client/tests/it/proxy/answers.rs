@@ -1,4 +1,4 @@
-//! What the broker says, changed on the way.
+//! Rewriting of broker responses.
 
 use std::sync::atomic::Ordering;
 
@@ -15,7 +15,7 @@ use protocol::{ApiKey, ErrorCode};
 
 use super::State;
 
-/// What the client gets in the place of an answer to a request of this API, version and correlation id.
+/// Returns the response to send to the client in place of the broker's.
 pub(super) fn changed(
     frame: Vec<u8>,
     (api, version, id): (ApiKey, i16, i32),
@@ -41,7 +41,7 @@ pub(super) fn changed(
     }
 }
 
-/// An error in the place of an answer.
+/// Builds an error response.
 fn failure(api: ApiKey, version: i16, id: i32, code: ErrorCode) -> Vec<u8> {
     let error_code = code.0;
     match api {
@@ -75,7 +75,7 @@ fn failure(api: ApiKey, version: i16, id: i32, code: ErrorCode) -> Vec<u8> {
     }
 }
 
-/// The same metadata, with the proxy's address for every broker.
+/// Replaces every broker address in the metadata with the proxy's.
 fn redirect(frame: Vec<u8>, version: i16, state: &State) -> Vec<u8> {
     let (id, mut response) =
         protocol::frame::decode_response::<MetadataRequest>(frame.into(), version).unwrap();
@@ -86,7 +86,7 @@ fn redirect(frame: Vec<u8>, version: i16, state: &State) -> Vec<u8> {
     encode(ApiKey::Metadata, version, id, &response)
 }
 
-/// The same versions, but for those that are to be lower.
+/// Caps the versions in an ApiVersions response.
 fn limit_versions(frame: Vec<u8>, version: i16, state: &State) -> Vec<u8> {
     let (id, mut response) =
         protocol::frame::decode_response::<ApiVersionsRequest>(frame.into(), version).unwrap();

@@ -1,6 +1,6 @@
-//! A network between client and broker that can be cut: connections end after so many bytes, in either direction.
+//! A fault-injecting proxy that can cut connections after a given number of bytes.
 //!
-//! `pass` carries the frames, and `answers` changes what the broker says.
+//! `pass` forwards frames and `answers` rewrites responses.
 
 mod answers;
 mod pass;
@@ -23,44 +23,44 @@ pub(crate) struct Proxy {
 }
 
 struct State {
-    /// Bytes that still pass, all connections together.
+    /// Bytes left before a cut, across all connections.
     budget: AtomicI64,
     cuts: AtomicU64,
-    /// So many answers of this API are lost.
+    /// API and number of responses to drop.
     lost: Mutex<Option<(ApiKey, u32)>>,
-    /// The next answer of this API is an error, though the broker has done what it was asked.
+    /// Replaces the API's next response with an error, after the request takes effect.
     failing: Mutex<Option<(ApiKey, ErrorCode)>>,
-    /// The next answer of this API does not come, nor does any behind it on its connection.
+    /// Stalls the connection at the API's next response.
     hanging: Mutex<Option<ApiKey>>,
-    /// The next assignment is refused: the coordinator knows another member by the instance id.
+    /// Fails the next SyncGroup with FENCED_INSTANCE_ID.
     fence_member: AtomicBool,
     host: String,
     port: u16,
-    /// Highest versions of APIs that the broker is made to speak.
+    /// Maximum API versions to advertise.
     highest: Vec<(ApiKey, i16)>,
-    /// The client is told that the cluster has finalized no feature.
+    /// Hides the cluster's finalized features.
     no_features: bool,
     /// How long an assignment takes to arrive.
     assignment_delay: Duration,
 }
 
 impl Proxy {
-    /// Listens, and passes on to the broker. Metadata is changed on the way so that the client comes back here.
+    /// Starts the proxy. It rewrites metadata so that the client keeps using it.
     pub(crate) fn start(broker: &str) -> Self {
         Self::with_versions(broker, &[])
     }
 
-    /// As [`Proxy::start`]; of some APIs the client is told that the broker speaks no higher versions than these.
+    /// Like [`Proxy::start`], but caps the advertised API versions.
     pub(crate) fn with_versions(broker: &str, highest: &[(ApiKey, i16)]) -> Self {
         Self::listen(broker, highest, Duration::ZERO, false)
     }
 
-    /// As [`Proxy::start`]; the client is told that the cluster has finalized no feature.
+    /// Like [`Proxy::start`], but hides finalized features.
     pub(crate) fn without_features(broker: &str) -> Self {
         Self::listen(broker, &[], Duration::ZERO, true)
     }
 
-    /// As [`Proxy::start`]; the answers to SyncGroup take this long.
+    /// Like [`Proxy::start`], but delays SyncGroup responses.
     pub(crate) fn with_late_assignments(broker: &str, delay: Duration) -> Self {
         Self::listen(broker, &[], delay, false)
     }
@@ -91,7 +91,7 @@ impl Proxy {
         Self { address: address.to_string(), state }
     }
 
-    /// A client that does not wait long before it tries again.
+    /// Returns a client with a short retry backoff.
     pub(crate) fn client(&self) -> Client {
         Client::new(self.config())
     }
@@ -101,22 +101,22 @@ impl Proxy {
         ClientConfig { retry_backoff_ms: 2, ..ClientConfig::new(&self.address) }
     }
 
-    /// Cuts every connection that carries traffic once so many more bytes have passed.
+    /// Cuts all active connections after `bytes` more bytes.
     pub(crate) fn cut_soon(&self, bytes: u64) {
         self.state.budget.store(bytes as i64, Ordering::SeqCst);
     }
 
-    /// Cuts the connection when the broker has answered a request of this API, instead of passing on the answer.
+    /// Cuts the connection instead of forwarding the API's next response.
     pub(crate) fn lose_next(&self, api: ApiKey) {
         self.lose(api, 1);
     }
 
-    /// As [`Proxy::lose_next`], for so many answers.
+    /// Like [`Proxy::lose_next`], for several responses.
     pub(crate) fn lose(&self, api: ApiKey, answers: u32) {
         *self.state.lost.lock() = Some((api, answers)).filter(|(_, answers)| *answers > 0);
     }
 
-    /// As a broker that stands still once it has done what it was asked: the connection stays open, and nothing more comes.
+    /// Simulates a broker that hangs after handling the API's next request.
     pub(crate) fn hang_next(&self, api: ApiKey) {
         *self.state.hanging.lock() = Some(api);
     }
@@ -126,7 +126,7 @@ impl Proxy {
         *self.state.failing.lock() = Some((api, code));
     }
 
-    /// Answers the next SyncGroup as a coordinator does that knows another member by the instance id.
+    /// Fails the next SyncGroup with FENCED_INSTANCE_ID.
     pub(crate) fn fence_next_member(&self) {
         self.state.fence_member.store(true, Ordering::SeqCst);
     }

@@ -1,4 +1,4 @@
-//! Carries requests and answers, but for those that are to be lost.
+//! Forwards requests and responses, and drops those selected.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

@@ -7,7 +7,7 @@ fn set(quotas: &mut Quotas, parts: &[(&str, Option<&str>)], kind: Kind, value: O
 }
 
 #[test]
-fn the_eight_entities_apply_in_kafkas_order_and_are_shared_by_their_parts() {
+fn precedence_and_sharing_match_kafka() {
     let (user, any_user) = (("user", Some("u")), ("user", None));
     let (client, any_client) = (("client-id", Some("c")), ("client-id", None));
     let order = [
@@ -44,7 +44,7 @@ fn each_kind_has_its_own_precedence() {
 }
 
 #[test]
-fn an_address_has_its_own_quota_or_the_default_for_itself() {
+fn address_uses_specific_quota_or_unshared_default() {
     let mut quotas = Quotas::default();
     set(&mut quotas, &[("ip", Some("192.0.2.1"))], Kind::Connection, Some(1.0));
     let of = |quotas: &Quotas, ip: &str| quotas.of_address(ip.parse().unwrap());

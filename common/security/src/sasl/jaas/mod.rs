@@ -1,4 +1,4 @@
-//! JAAS: the text in which Kafka's configs name a login module and its options.
+//! Parsing of JAAS login module configuration.
 
 #[cfg(test)]
 mod tests;
@@ -18,7 +18,7 @@ pub struct Entry {
     pub options: BTreeMap<String, String>,
 }
 
-/// What is wrong with a JAAS text, and where. It quotes nothing of the text.
+/// A JAAS syntax error with its position. It never quotes the input.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}, column {column}: expected {expected}")]
 pub struct JaasError {
@@ -78,12 +78,12 @@ fn entry(first: Token, tokens: &mut Tokens<'_>) -> Result<Entry, JaasError> {
 }
 
 impl Entry {
-    /// The name of the module's class without its package.
+    /// Returns the module's class name without the package.
     pub fn class(&self) -> &str {
         self.module.rsplit('.').next().unwrap_or_default()
     }
 
-    /// The entry as a value of `sasl.jaas.config`, with its passwords.
+    /// Formats the entry for `sasl.jaas.config`, including passwords.
     pub fn to_text(&self) -> String {
         let option = |(key, value): (&String, &String)| format!(" {}={}", word(key), quoted(value));
         let options: String = self.options.iter().map(option).collect();
@@ -91,7 +91,7 @@ impl Entry {
     }
 }
 
-/// Without quotes where Java reads it so.
+/// Quotes `text` only if Java requires it.
 fn word(text: &str) -> String {
     let is_bare = text.starts_with(|c: char| c.is_ascii_alphabetic())
         && text.chars().all(|c| c.is_ascii_alphanumeric() || "._-$".contains(c));

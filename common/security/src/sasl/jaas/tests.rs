@@ -12,7 +12,7 @@ fn an_entry_has_words_quotes_escapes_and_comments() {
 }
 
 #[test]
-fn an_error_has_a_place_and_no_secret() {
+fn error_has_position_and_no_secret() {
     let error = |text| parse(text).unwrap_err().to_string();
     let open = "line 2, column 3: expected a closing quote on this line";
     assert_eq!(error("M required\np=\"secret;"), open);
@@ -34,7 +34,7 @@ fn a_file_has_sections() {
 }
 
 #[test]
-fn what_is_written_is_read_and_no_text_panics() {
+fn entries_round_trip_and_parser_never_panics() {
     let mut random = fastrand::Rng::with_seed(86);
     let signs: Vec<char> = "ab7=;{}\"'/*\\ \n\rž\0".chars().collect();
     let mut text = || (0..random.usize(..12)).map(|_| signs[random.usize(..signs.len())]).collect();

@@ -1,10 +1,10 @@
-//! The words, quoted texts and signs of a JAAS text.
+//! JAAS tokenizer.
 
 use super::JaasError;
 
 #[derive(PartialEq)]
 pub(super) enum Token {
-    /// A word, or what is between quotes.
+    /// A word or quoted string.
     Text(String),
     Sign(char),
     End,
@@ -52,7 +52,7 @@ impl<'a> Tokens<'a> {
         }
     }
 
-    /// The last token is not what was expected.
+    /// Creates an error at the last token.
     pub(super) fn error(&self, expected: &'static str) -> JaasError {
         let before = self.whole.get(..self.start).unwrap_or_default();
         let column = before.chars().rev().take_while(|c| *c != '\n').count() + 1;
@@ -93,7 +93,7 @@ impl<'a> Tokens<'a> {
         }
     }
 
-    /// What follows a backslash, as Java reads it.
+    /// Reads a Java escape sequence after a backslash.
     fn escaped(&mut self) -> Option<char> {
         let first = self.take()?;
         let Some(mut code) = first.to_digit(8) else {

@@ -1,4 +1,4 @@
-//! What a listener expects of a token's claims.
+//! Validation of token claims.
 
 use serde_json::{Map, Value};
 
@@ -8,17 +8,18 @@ use crate::sasl::Proved;
 /// The rules for signed tokens.
 #[derive(Debug, Clone)]
 pub struct Expected {
-    /// What `iss` must be.
+    /// Required value of `iss`.
     pub issuer: Option<String>,
-    /// `aud` must name one of these. Where there are none, a token must not have that claim: it would be meant for somebody else.
+    /// Accepted values of `aud`. If empty, a token with that claim is meant for another service and
+    /// is rejected.
     pub audiences: Vec<String>,
-    /// By how much the provider's clock may differ.
+    /// Allowed clock skew of the provider.
     pub clock_skew_ms: i64,
     /// The claim with the user's name.
     pub subject_claim: String,
 }
 
-/// The rules for tokens without a signature, which anybody can write.
+/// The rules for unsigned tokens, which any client can forge.
 #[derive(Debug, Clone)]
 pub struct Unsecured {
     /// The claim with the user's name.
@@ -27,7 +28,7 @@ pub struct Unsecured {
     pub scope_claim: String,
     /// The scopes that a token must have.
     pub required_scopes: Vec<String>,
-    /// By how much the client's clock may differ.
+    /// Allowed clock skew of the client.
     pub clock_skew_ms: i64,
 }
 
@@ -74,19 +75,19 @@ impl Claims {
         self.0.get(name)?.as_str()
     }
 
-    /// A claim that is one text or a list of them.
+    /// Returns the values of a string or string-array claim.
     fn texts(&self, name: &str) -> impl Iterator<Item = &str> {
         let list = self.0.get(name).and_then(Value::as_array).into_iter().flatten();
         self.text(name).into_iter().chain(list.filter_map(Value::as_str))
     }
 
-    /// In milliseconds since 1970.
+    /// Returns a time claim in milliseconds since the Unix epoch.
     fn time(&self, name: &str) -> Result<Option<i64>, TokenError> {
         let seconds = self.0.get(name).map(|value| value.as_f64().ok_or_else(|| wrong(name)));
         Ok(seconds.transpose()?.map(|seconds| (seconds * 1000.0) as i64))
     }
 
-    /// The subject of a token that is valid now.
+    /// Returns the token's subject if the token is currently valid.
     fn proved(&self, subject: &str, now_ms: i64, skew_ms: i64) -> Result<Proved, TokenError> {
         let expires_ms = self.time("exp")?.ok_or_else(|| wrong("exp"))?;
         if now_ms.saturating_sub(skew_ms) >= expires_ms {

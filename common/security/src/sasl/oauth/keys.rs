@@ -14,7 +14,7 @@ const MAX_KEYS: usize = 100;
 #[derive(Debug, Default)]
 pub struct KeySet(Vec<Key>);
 
-/// Why a document is no key set.
+/// Error for an invalid JWKS document.
 #[derive(Debug, thiserror::Error)]
 #[error("it is not a JSON object with a list of at most {MAX_KEYS} `keys`")]
 pub struct KeySetError;
@@ -22,7 +22,7 @@ pub struct KeySetError;
 #[derive(Debug)]
 struct Key {
     id: Option<String>,
-    /// The only algorithm that it is for.
+    /// Algorithm to which the key is restricted.
     algorithm: Option<String>,
     public: Public,
 }
@@ -37,7 +37,7 @@ enum Public {
     },
 }
 
-/// The algorithms that are accepted: all have public keys.
+/// Accepted algorithms, all asymmetric.
 #[derive(Clone, Copy)]
 enum Algorithm {
     Rsa(&'static RsaParameters),
@@ -75,7 +75,7 @@ impl KeySet {
         }
     }
 
-    /// Whether a newer key set might accept a token that this one cannot check.
+    /// Returns whether the token's key is missing, so that a refresh might help.
     pub fn lacks_key_of(&self, token: &Token<'_>) -> bool {
         Algorithm::named(&token.header.alg).is_some() && !self.0.iter().any(|key| key.fits(token))
     }

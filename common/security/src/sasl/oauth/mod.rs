@@ -1,4 +1,4 @@
-//! The broker's half of OAUTHBEARER (RFC 7628), whose tokens are JSON Web Tokens.
+//! Server side of OAUTHBEARER (RFC 7628) with JSON Web Tokens.
 
 mod claims;
 mod keys;
@@ -13,23 +13,23 @@ pub use token::Token;
 use super::SaslError;
 use super::scram::text::split_header;
 
-/// Why a token is not accepted. The client learns [`TokenError::status`] alone.
+/// Reason for rejecting a token. The client sees only [`TokenError::status`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum TokenError {
-    /// It is not three parts in Base64, of which two are JSON objects.
+    /// The token is not a well-formed JWT.
     #[error("the token is not a JSON Web Token")]
     Malformed,
-    /// It has no signature, a shared secret's, or one of another kind than this listener takes.
+    /// The token is unsigned, or uses a symmetric or otherwise unaccepted algorithm.
     #[error("the token's algorithm is not accepted")]
     Algorithm,
     /// The key set has no key for it.
     #[error("the identity provider has no key with the token's key id and algorithm")]
     UnknownKey,
-    /// It is forged or damaged.
+    /// The signature is invalid.
     #[error("the token's signature is wrong")]
     Signature,
-    /// Its time is over.
+    /// The token has expired.
     #[error("the token has expired")]
     Expired,
     /// A claim is missing, of a wrong type, or not as expected.
@@ -41,7 +41,7 @@ pub enum TokenError {
 }
 
 impl TokenError {
-    /// The error code of RFC 6750.
+    /// Returns the RFC 6750 error code.
     pub fn status(&self) -> &'static str {
         if *self == Self::Scope { "insufficient_scope" } else { "invalid_token" }
     }

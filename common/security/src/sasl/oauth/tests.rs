@@ -34,7 +34,7 @@ impl Provider {
     }
 }
 
-/// Good claims with some changed; null removes one.
+/// Builds a token from valid claims with `changes` applied. Null removes a claim.
 fn unsigned(header: Value, changes: Value) -> String {
     let mut all =
         json!({"sub": "alice", "iss": "idp", "aud": ["x", "kafka"], "iat": 1, "exp": 200});
@@ -83,7 +83,7 @@ fn each_claim_is_checked() {
 }
 
 #[test]
-fn only_the_providers_signature_counts() {
+fn accepts_only_provider_signature() {
     let provider = Provider::new();
     let check = |token: String| expected().check(&token, &provider.keys(), NOW_MS);
     let sign = |header| provider.sign(header, json!({}));
@@ -121,7 +121,7 @@ fn an_unsecured_token_needs_its_scopes() {
 }
 
 #[test]
-fn the_first_message_is_that_of_rfc_7628() {
+fn initial_message_follows_rfc_7628() {
     let message = b"n,a=user@example.com,\x01host=server.example.com\x01auth=Bearer vF9==\x01\x01";
     let bearer = Bearer::parse(message).unwrap();
     assert_eq!(bearer.authorization_id.as_deref(), Some("user@example.com"));

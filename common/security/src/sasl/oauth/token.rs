@@ -21,12 +21,12 @@ pub struct Token<'a> {
     pub(super) signature: Vec<u8>,
 }
 
-/// Keys and their addresses in a header are never used.
+/// Token header. Embedded keys and key URLs are never used.
 #[derive(Deserialize)]
 pub(super) struct Header {
     pub(super) alg: String,
     pub(super) kid: Option<String>,
-    /// Extensions that must be understood. None is.
+    /// Critical extensions. None is supported.
     crit: Option<Vec<String>>,
 }
 
@@ -43,7 +43,7 @@ impl<'a> Token<'a> {
         parts().ok_or(TokenError::Malformed)
     }
 
-    /// The token in a client's first message, if there is one.
+    /// Extracts the token from a client's initial message.
     pub fn in_message(message: &'a [u8]) -> Option<Self> {
         Self::parse(Bearer::parse(message).ok()?.token).ok()
     }
@@ -54,7 +54,7 @@ impl<'a> Token<'a> {
     }
 }
 
-/// Base64 for URLs, with or without padding.
+/// Decodes URL-safe Base64, with or without padding.
 pub(super) fn decode(text: &str) -> Option<Vec<u8>> {
     URL_SAFE_NO_PAD.decode(text.trim_end_matches('=')).ok()
 }

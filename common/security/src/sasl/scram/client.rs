@@ -1,4 +1,4 @@
-//! The client's half of SCRAM.
+//! Client side of SCRAM.
 
 use std::ops::RangeInclusive;
 
@@ -9,7 +9,8 @@ use super::{Credential, Hash, ITERATIONS, LastSalted, client_key, xor};
 use crate::sasl::SaslError;
 use crate::sasl::client::refusal;
 
-/// Fewer would make the password easy to guess from the proof; more would let a server keep the client busy.
+/// Fewer would make the password easy to guess from the proof; more would let a server keep the
+/// client busy.
 const ACCEPTED_ITERATIONS: RangeInclusive<u32> = *ITERATIONS.start()..=100_000;
 
 pub(in crate::sasl) struct Login {
@@ -20,7 +21,7 @@ pub(in crate::sasl) struct Login {
     first: String,
 }
 
-/// What a server that knows the credential ends with.
+/// Expected signature in the server's final message.
 pub(in crate::sasl) struct ServerSignature(Vec<u8>);
 
 impl Login {

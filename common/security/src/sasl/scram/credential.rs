@@ -7,7 +7,7 @@ use subtle::ConstantTimeEq;
 
 use super::{DEFAULT_ITERATIONS, Hash, client_key, salted_password};
 
-/// Enough to check a password, and not enough to log in.
+/// A stored credential, which can verify a password but cannot authenticate.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Credential {
     pub(super) iterations: u32,
@@ -20,49 +20,49 @@ pub struct Credential {
 }
 
 impl Credential {
-    /// The credential of a password.
+    /// Derives a credential from a password.
     pub fn of_password(hash: Hash, password: &str, salt: &[u8], iterations: u32) -> Self {
         Self::of_salted(hash, &salted_password(hash, password, salt, iterations), salt, iterations)
     }
 
-    /// The credential of what [`salted_password`] has made of a password with this salt and these iterations.
+    /// Derives a credential from the output of [`salted_password`].
     pub fn of_salted(hash: Hash, salted: &[u8], salt: &[u8], iterations: u32) -> Self {
         let stored_key = hash.digest(&client_key(hash, salted));
         let server_key = hash.hmac(salted, b"Server Key");
         Self { iterations, salt: salt.to_vec(), stored_key, server_key }
     }
 
-    /// A credential for a name that has none, so that its login looks like one with a wrong password. No password fits it. Its salt is
-    /// the same whenever `secret` and `user` are.
+    /// Creates a credential that matches no password, so an unknown user looks like a wrong
+    /// password. The salt is stable for `secret` and `user`.
     pub fn decoy(hash: Hash, secret: &[u8], user: &str) -> Self {
         let salt = derived_salt(hash, secret, user);
         let (stored_key, server_key) = (vec![0; hash.output_len()], vec![0; hash.output_len()]);
         Self { iterations: DEFAULT_ITERATIONS, salt, stored_key, server_key }
     }
 
-    /// How often the password was hashed.
+    /// Returns the iteration count.
     pub fn iterations(&self) -> u32 {
         self.iterations
     }
 
-    /// Whether a client derives the same salted password for both credentials.
+    /// Returns whether both credentials have the same salt and iterations.
     pub fn is_salted_like(&self, other: &Self) -> bool {
         self.iterations == other.iterations && self.salt == other.salt
     }
 
-    /// Whether this is the credential of `password`. It takes milliseconds.
+    /// Returns whether `password` matches. Takes milliseconds.
     pub fn is_of(&self, hash: Hash, password: &str) -> bool {
         self.with_password(hash, password).stored_key.ct_eq(&self.stored_key).into()
     }
 
-    /// The credential of another password with the same salt and iterations. It takes milliseconds.
+    /// Derives a credential for `password` with the same salt and iterations. Takes milliseconds.
     #[must_use]
     pub fn with_password(&self, hash: Hash, password: &str) -> Self {
         Self::of_password(hash, password, &self.salt, self.iterations)
     }
 }
 
-/// A salt that depends on `secret` and `user` alone, and looks like those of Kafka's tools: 25 digits of base 36.
+/// Derives a salt from `secret` and `user` in the format of Kafka's tools: 25 base-36 digits.
 pub(crate) fn derived_salt(hash: Hash, secret: &[u8], user: &str) -> Vec<u8> {
     let digit = |byte: &u8| char::from_digit(u32::from(*byte) % 36, 36).unwrap_or('0') as u8;
     hash.hmac(secret, user.as_bytes()).iter().take(25).map(digit).collect()

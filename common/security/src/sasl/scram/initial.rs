@@ -8,7 +8,8 @@ use super::text::decode;
 use super::{Credential, DEFAULT_ITERATIONS, Hash, ITERATIONS};
 use crate::sasl::Mechanism;
 
-/// `SCRAM-SHA-512=[name=admin,password=secret]`, perhaps with `iterations`, `salt`, and `saltedpassword` in place of `password`.
+/// `SCRAM-SHA-512=[name=admin,password=secret]`, perhaps with `iterations`, `salt`, and
+/// `saltedpassword` in place of `password`.
 pub struct InitialUser {
     /// The user's name.
     pub name: String,
@@ -24,7 +25,7 @@ enum Secret {
     Salted(Vec<u8>),
 }
 
-/// What is wrong with which user of a list. It quotes nothing of the text.
+/// Error in a list of initial users. It never quotes the input.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("user number {number}: {fault}")]
 pub struct InitialUserError {
@@ -33,7 +34,7 @@ pub struct InitialUserError {
 }
 
 impl InitialUser {
-    /// Reads users with `;` between them.
+    /// Parses a `;`-separated list of users.
     pub fn parse_list(text: &str) -> Result<Vec<Self>, InitialUserError> {
         let (mut users, mut rest) = (Vec::new(), text.trim());
         while !rest.is_empty() {
@@ -72,7 +73,7 @@ impl InitialUser {
         Ok(Self { name, hash, iterations, salt, secret })
     }
 
-    /// The user's credential. Where no salt is given, every node that has the same `cluster_id` chooses the same one.
+    /// Returns the user's credential. The default salt is the same on all nodes of `cluster_id`.
     pub fn credential(&self, cluster_id: &str) -> Credential {
         let derived = || derived_salt(self.hash, cluster_id.as_bytes(), &self.name);
         let (salt, iterations) = (self.salt.clone().unwrap_or_else(derived), self.iterations);
@@ -83,7 +84,7 @@ impl InitialUser {
     }
 }
 
-/// `KEY=VALUE` or `KEY="VALUE"`, with a value that is not empty.
+/// Parses `KEY=VALUE` or `KEY="VALUE"` with a non-empty value.
 fn field(text: &str) -> Option<(&str, &str)> {
     let (key, value) = text.trim().split_once('=')?;
     let value = value.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(value);
@@ -116,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn no_fault_shows_the_password() {
+    fn errors_do_not_leak_password() {
         let whole = "SCRAM-SHA-512=[name=a,password=hush]";
         let mut random = fastrand::Rng::with_seed(900);
         for _ in 0..500 {

@@ -5,7 +5,7 @@ use std::sync::{Mutex, PoisonError};
 
 use super::{Hash, salted_password};
 
-/// What was last derived from one password with one hash function.
+/// Cache of the last salted password, for one password and hash function.
 #[derive(Default)]
 pub struct LastSalted(Mutex<Option<Salted>>);
 
@@ -16,7 +16,7 @@ struct Salted {
 }
 
 impl LastSalted {
-    /// Logins at the same time wait for the first one's result.
+    /// Returns the salted password. Concurrent callers wait for the first one's result.
     pub(super) fn get(&self, hash: Hash, password: &str, salt: &[u8], iterations: u32) -> Vec<u8> {
         let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         last.take_if(|last| last.salt != salt || last.iterations != iterations);

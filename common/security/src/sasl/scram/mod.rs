@@ -1,4 +1,5 @@
-//! SCRAM (RFC 5802) with SHA-256 and SHA-512. As in Kafka, names and passwords are not normalised, and there is no channel binding.
+//! SCRAM (RFC 5802) with SHA-256 and SHA-512. As in Kafka, names and passwords are not normalised,
+//! and there is no channel binding.
 
 pub(super) mod client;
 mod credential;
@@ -21,37 +22,38 @@ pub use initial::{InitialUser, InitialUserError};
 pub use last_salted::LastSalted;
 pub use server::{Challenge, ClientFirst};
 
-/// How many iterations a stored credential can have.
+/// Allowed iteration counts of a stored credential.
 pub const ITERATIONS: RangeInclusive<u32> = 4096..=16384;
-/// How many it has unless somebody chooses.
+/// Default iteration count.
 pub const DEFAULT_ITERATIONS: u32 = 4096;
-/// The credential of a user's name with this ending holds a second password of that user. The name itself cannot log in.
+/// Name suffix of the credential that holds a user's second password. The suffixed name cannot
+/// authenticate.
 pub const PREVIOUS: &str = "#previous";
 
 /// The hash function of a SCRAM mechanism, with its number in the protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Hash {
-    /// Of SCRAM-SHA-256.
+    /// SHA-256.
     Sha256 = 1,
-    /// Of SCRAM-SHA-512.
+    /// SHA-512.
     Sha512 = 2,
 }
 
 impl Hash {
-    /// Both.
+    /// All hash functions.
     pub const ALL: [Self; 2] = [Self::Sha256, Self::Sha512];
 
-    /// Its number in the protocol.
+    /// Returns the protocol code.
     pub fn code(self) -> i8 {
         self as i8
     }
 
-    /// The one with this number.
+    /// Returns the hash function for `code`.
     pub fn of(code: i8) -> Option<Self> {
         Self::ALL.into_iter().find(|hash| hash.code() == code)
     }
 
-    /// The mechanism that uses it.
+    /// Returns the corresponding mechanism.
     pub fn mechanism(self) -> Mechanism {
         match self {
             Self::Sha256 => Mechanism::ScramSha256,
@@ -59,7 +61,7 @@ impl Hash {
         }
     }
 
-    /// Bytes of a hash, and of a salted password.
+    /// Returns the length in bytes of a hash or salted password.
     pub fn output_len(self) -> usize {
         self.hmac_algorithm().digest_algorithm().output_len()
     }
@@ -80,7 +82,8 @@ impl Hash {
     }
 }
 
-/// What a client derives from its password, and what AlterUserScramCredentials carries. Whoever has it can log in.
+/// Derives the salted password sent in AlterUserScramCredentials. It suffices to authenticate, so
+/// keep it secret.
 pub fn salted_password(
     hash: Hash,
     password: impl AsRef<[u8]>,

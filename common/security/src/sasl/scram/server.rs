@@ -1,4 +1,4 @@
-//! The broker's half of SCRAM.
+//! Server side of SCRAM.
 
 use std::fmt;
 
@@ -8,7 +8,7 @@ use super::text::{attribute, decode, encode, split_header, text, unescape};
 use super::{Credential, Hash, xor};
 use crate::sasl::SaslError;
 
-/// A client's first message: who it says it is.
+/// The client-first message, with the claimed identity.
 #[derive(Debug)]
 pub struct ClientFirst {
     user: String,
@@ -19,7 +19,7 @@ pub struct ClientFirst {
     bare: String,
 }
 
-/// A login that waits for the client's proof.
+/// An exchange awaiting the client's proof.
 pub struct Challenge {
     hash: Hash,
     first: ClientFirst,
@@ -48,17 +48,18 @@ impl ClientFirst {
         Ok(Self { user, is_token, nonce, header, bare: bare.to_owned() })
     }
 
-    /// The user's name, or the id of a delegation token.
+    /// Returns the user name or delegation token id.
     pub fn user(&self) -> &str {
         &self.user
     }
 
-    /// Whether the client logs in with a delegation token.
+    /// Returns whether the client uses a delegation token.
     pub fn is_token(&self) -> bool {
         self.is_token
     }
 
-    /// Asks for the password of `credential`. Those of `others` are accepted too, if they are salted alike. `random` is used once.
+    /// Creates a challenge for `credential`. Also accepts `others` with the same salt and
+    /// iterations. `random` must not be reused.
     pub fn challenge(
         self,
         hash: Hash,
@@ -77,7 +78,7 @@ impl ClientFirst {
 }
 
 impl Challenge {
-    /// The server's first message.
+    /// Returns the server-first message.
     pub fn message(&self) -> &[u8] {
         self.message.as_bytes()
     }
@@ -92,7 +93,7 @@ impl Challenge {
         {
             return Err(SaslError::Malformed("its header is not that of the first message"));
         }
-        // librdkafka before 2.6.1 writes its own nonce once more before the whole one.
+        // librdkafka before 2.6.1 prepends the client nonce to the combined nonce.
         let nonce = attribute(&mut attributes, "r=", "it has no nonce")?;
         if nonce != self.nonce && nonce.strip_prefix(&first.nonce) != Some(&self.nonce) {
             return Err(SaslError::Malformed("its nonce is not that of the challenge"));

@@ -22,7 +22,7 @@ fn log_in(
 }
 
 #[test]
-fn both_halves_write_the_example_of_rfc_7677() {
+fn client_and_server_match_rfc_7677_example() {
     let nonce = "rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0";
     let (own, servers) = nonce.split_at(20);
     let mut client = ClientExchange::scram(Hash::Sha256, "user", "pencil", false, own);
@@ -43,7 +43,7 @@ fn both_halves_write_the_example_of_rfc_7677() {
 }
 
 #[test]
-fn the_previous_password_counts_only_with_the_same_salt() {
+fn previous_password_requires_same_salt() {
     for hash in Hash::ALL {
         let (new, old) = (credential(hash, "new", "salt"), credential(hash, "old", "salt"));
         assert_eq!(log_in(hash, "new", &new, Some(&old)), Ok(()));
@@ -63,7 +63,7 @@ fn an_unknown_user_has_a_stable_salt_and_a_wrong_password() {
 }
 
 #[test]
-fn the_nonce_is_the_challenges_or_that_of_an_old_librdkafka() {
+fn accepts_standard_and_legacy_librdkafka_nonce() {
     let hash = Hash::Sha256;
     let salted = salted_password(hash, "pw", b"salt", 4096);
     let stored = Credential::of_salted(hash, &salted, b"salt", 4096);
@@ -80,7 +80,7 @@ fn the_nonce_is_the_challenges_or_that_of_an_old_librdkafka() {
 }
 
 #[test]
-fn a_client_refuses_a_server_that_cheats() {
+fn client_rejects_malicious_server() {
     let answer = |challenge: &str| {
         let mut client = ClientExchange::scram(Hash::Sha256, "u", "pw", false, "ab");
         client.step(b"")?;
@@ -93,7 +93,7 @@ fn a_client_refuses_a_server_that_cheats() {
 }
 
 #[test]
-fn no_damaged_message_logs_in() {
+fn corrupted_messages_never_authenticate() {
     let (hash, mut random) = (Hash::Sha256, fastrand::Rng::with_seed(5802));
     let stored = credential(hash, "pw", "salt");
     let mut client = ClientExchange::scram(hash, "user", "pw", false, "abc");

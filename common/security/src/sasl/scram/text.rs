@@ -5,7 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 
 use crate::sasl::SaslError;
 
-/// No message of a real client or server is longer.
+/// Size limit, above any legitimate message.
 const MAX_MESSAGE: usize = 4096;
 
 pub(super) fn text(message: &[u8]) -> Result<&str, SaslError> {
@@ -15,7 +15,7 @@ pub(super) fn text(message: &[u8]) -> Result<&str, SaslError> {
     str::from_utf8(message).map_err(|_| SaslError::Malformed("it is not UTF-8"))
 }
 
-/// The value of the next attribute, which must begin with `prefix` and must not be empty.
+/// Returns the next attribute's value, which must have `prefix` and be non-empty.
 pub(super) fn attribute<'a>(
     attributes: &mut impl Iterator<Item = &'a str>,
     prefix: &str,
@@ -45,7 +45,7 @@ pub(super) fn unescape(written: &str) -> Result<String, SaslError> {
     Ok(name)
 }
 
-/// Splits the header of a client's first message (RFC 5801) off: the authorization id, if there is one, and the rest.
+/// Parses the GS2 header (RFC 5801). Returns the optional authorization id and the rest.
 pub(in crate::sasl) fn split_header(message: &str) -> Result<(Option<String>, &str), SaslError> {
     let malformed = SaslError::Malformed("it begins with neither `n,,` nor `n,a=NAME,`");
     match message.strip_prefix("n,").and_then(|rest| rest.split_once(',')) {

@@ -1,4 +1,4 @@
-//! What the answer to a heartbeat means for a member of a streams group. No I/O.
+//! Interprets streams group heartbeat responses, without I/O.
 
 use std::time::Duration;
 
@@ -9,12 +9,12 @@ use crate::group::LostReason;
 use crate::group::heartbeats::End;
 use crate::{ApiError, CallError, ClientError};
 
-/// The one status that is no obstacle to running tasks.
+/// The only status that does not prevent running tasks.
 const ASSIGNMENT_DELAYED: i8 = 5;
-/// How long the coordinator may take to learn of topics that were created just before the member joined.
+/// Time allowed for the coordinator to learn of topics created just before the join.
 const METADATA_DELAY: Duration = Duration::from_secs(3);
 
-/// Whether an error ends the membership. `is_expired`: the coordinator has not answered for the session timeout.
+/// Returns how `error` ends the membership, if it does. `is_expired` means the session timed out.
 pub(super) fn after_error(error: ClientError, is_joining: bool, is_expired: bool) -> Option<End> {
     if let ClientError::Call(CallError::UnsupportedApi { .. }) = error {
         let message = Some("The group's coordinator does not support streams groups.".to_owned());
@@ -23,7 +23,7 @@ pub(super) fn after_error(error: ClientError, is_joining: bool, is_expired: bool
         ));
     }
     match error.code() {
-        // The coordinator knows the member from before, and lets it in when its session is over.
+        // The coordinator still knows the member and admits it after its session expires.
         Some(ErrorCode::FENCED_MEMBER_EPOCH) if is_joining => None,
         Some(
             code @ (ErrorCode::UNKNOWN_MEMBER_ID
@@ -36,16 +36,17 @@ pub(super) fn after_error(error: ClientError, is_joining: bool, is_expired: bool
     }
 }
 
-/// What the statuses in the answers to one member have said.
+/// State derived from the statuses in heartbeat responses.
 #[derive(Debug, Default)]
 pub(super) struct Statuses {
-    /// The coordinator has not assigned yet what it is going to.
+    /// Whether the coordinator is delaying the assignment.
     pub(super) is_delayed: bool,
     was_ready: bool,
 }
 
 impl Statuses {
-    /// Takes those of an answer, `age` after the member began to join. Fails if the group cannot run the topology.
+    /// Applies statuses received `age` after joining began. Fails if the group cannot run the
+    /// topology.
     pub(super) fn take(&mut self, statuses: &[Status], age: Duration) -> Result<(), ApiError> {
         self.is_delayed = !statuses.is_empty();
         let obstacles = statuses.iter().filter(|status| status.status_code != ASSIGNMENT_DELAYED);
@@ -66,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_error_is_tried_again_or_loses_the_tasks_or_is_reported() {
+    fn errors_are_retried_lose_tasks_or_are_reported() {
         let table = [
             (ErrorCode::NOT_COORDINATOR, false, false, "again"),
             (ErrorCode::NOT_COORDINATOR, true, true, "again"),

@@ -49,7 +49,7 @@ impl<'a> Beat<'a> {
         self.pace.pause(self.shared, member.unchanged())
     }
 
-    /// Sends one heartbeat. `None`: the membership goes on.
+    /// Sends one heartbeat. Returns `None` if the membership continues.
     pub(super) async fn send(
         &mut self,
         member: &mut Member<Kind>,
@@ -79,8 +79,8 @@ impl<'a> Beat<'a> {
         taken.err().map(|error| End::Refused(error.into()))
     }
 
-    /// It lists the tasks each time: the coordinator may wait for one to be given up that the member has never begun. It has no task
-    /// offsets, which Kafka 4.3 refuses.
+    /// Builds a heartbeat. Always lists the tasks, because the coordinator may await revocation of
+    /// one that never started. Omits task offsets, which Kafka 4.3 rejects.
     fn request(&self, held: &Tasks) -> StreamsGroupHeartbeatRequest {
         let mut request = StreamsGroupHeartbeatRequest {
             active_tasks: Some(tasks::listed(held, Role::Active)),
@@ -115,7 +115,7 @@ async fn exchange(
     Ok(response)
 }
 
-/// Takes a member out of the group, if it is in it, with one attempt.
+/// Removes a member from the group if present, without retrying.
 pub(crate) async fn remove(coordinator: &Coordinator, member_id: Str) -> Result<(), ClientError> {
     match exchange(coordinator, &request(coordinator, member_id, LEAVING), LEAVE_TIMEOUT).await {
         Err(error) if error.code() != Some(ErrorCode::UNKNOWN_MEMBER_ID) => Err(error),
@@ -133,7 +133,7 @@ pub(super) async fn leave(shared: &Shared) {
     }
 }
 
-/// Removes the members that `who` follows. Where that fails, they stay until their sessions are over.
+/// Removes the predecessors of `who`. On failure they stay until their sessions expire.
 pub(super) async fn remove_previous(shared: &Shared, who: &StreamsMember) {
     let group = &shared.config.group_id;
     if let Some(id) = &who.previous_member_id

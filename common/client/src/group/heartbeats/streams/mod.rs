@@ -1,7 +1,8 @@
 //! Membership of a streams group (KIP-1071), whose coordinator assigns tasks.
 //!
-//! Tasks are given up and taken by the same steps as partitions (`assignment`), and the consumer is assigned the input partitions of the
-//! active ones. `tasks` converts between them; `answers` decides what an answer means; `beat` sends heartbeats; this file is the task.
+//! Tasks are reconciled like partitions (`assignment`), and the consumer is assigned the inputs of
+//! active tasks. `tasks` converts between the two, `answers` interprets responses, `beat` sends
+//! heartbeats, and this file is the member task.
 
 mod answers;
 mod beat;
@@ -23,24 +24,24 @@ use tasks::{Counts, Tasks};
 
 const SESSION_TIMEOUT: &str = "streams.session.timeout.ms";
 
-/// Who joins a streams group; see [`crate::Consumer::join_streams_group`].
+/// Identity and topology of a streams group member. See [`crate::Consumer::join_streams_group`].
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct StreamsMember {
-    /// Random, and used by no other member.
+    /// Unique random member id.
     pub member_id: Str,
-    /// The same for members that share their state. A process gets one copy of a task at most.
+    /// Id common to members that share state. A process gets at most one copy of a task.
     pub process_id: Str,
-    /// What the application reads and writes. All members have the same.
+    /// The application's topology, identical for all members.
     pub topology: Topology,
-    /// A member that is removed from the group first, since its process has ended and may not have left.
+    /// A member to remove first, because its process may have exited without leaving.
     pub previous_member_id: Option<Str>,
-    /// The same for a static member of a classic group, by its `group.instance.id`.
+    /// `group.instance.id` of a classic static member to remove first.
     pub previous_instance_id: Option<Str>,
 }
 
 impl StreamsMember {
-    /// A member that follows no other one.
+    /// Creates a member without a predecessor.
     pub fn new(member_id: Str, process_id: Str, topology: Topology) -> Self {
         Self {
             member_id,
@@ -52,7 +53,7 @@ impl StreamsMember {
     }
 }
 
-/// Runs until the membership is given up.
+/// Runs the member until it leaves.
 pub(in crate::group) async fn run(
     shared: Arc<Shared>,
     consumer: Arc<dyn AssignedConsumer>,
@@ -61,7 +62,7 @@ pub(in crate::group) async fn run(
     let members = async {
         beat::remove_previous(&shared, &who).await;
         loop {
-            // Only now is there somebody to leave the group.
+            // A leave request is needed only from this point.
             shared.set_identity(who.member_id.clone(), -1);
             match live(&shared, &*consumer, &who).await {
                 End::Lost(reason) => super::lose(&shared, reason, beat::leave(&shared)).await,
@@ -77,12 +78,12 @@ pub(in crate::group) async fn run(
     shared.ended.cancel();
 }
 
-/// One membership, from joining the group to its end.
+/// Runs one membership from join to end.
 async fn live(shared: &Arc<Shared>, consumer: &dyn AssignedConsumer, who: &StreamsMember) -> End {
     let (mut member, mut beat) = (Member::default(), Beat::new(shared, who));
     let mut giving_up: Option<BoxFuture<'_, ()>> = None;
     let (mut next, mut asked) = (Instant::now(), None::<Instant>);
-    // The partitions of the input topics, and the epoch in which they were counted: the next one may be due to a topic that has grown.
+    // Input partition counts are cached per epoch, since a new epoch may mean that a topic grew.
     let (mut counts, mut counted_in) = (Counts::new(), beat.epoch());
     let mut may_count = true;
     loop {
@@ -125,11 +126,11 @@ async fn live(shared: &Arc<Shared>, consumer: &dyn AssignedConsumer, who: &Strea
     }
 }
 
-/// The numbers of partitions of the topology's inputs; `None` while this client's brokers know fewer than the tasks need.
+/// Returns the input partition counts, or `None` while the metadata has fewer than the tasks need.
 async fn count(shared: &Shared, topology: &Topology, tasks: &Tasks) -> Option<Counts> {
     let topics: Vec<Str> = topology.subtopologies.iter().flat_map(tasks::inputs).cloned().collect();
     let fetched = shared.coordinator.client.fetch_metadata(Some(&topics), false);
-    // Heartbeats must go on.
+    // The lookup must not block heartbeats.
     let found = tokio::time::timeout(NAME_LIMIT, fetched).await.ok()?.ok()?;
     let counted = found
         .into_iter()

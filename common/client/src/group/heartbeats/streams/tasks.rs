@@ -1,4 +1,4 @@
-//! Tasks as heartbeats list them, and the partitions that they read. No I/O.
+//! Conversion between heartbeat task lists and input partitions, without I/O.
 
 use std::collections::HashMap;
 
@@ -9,7 +9,7 @@ use protocol::messages::streams_group_heartbeat_request::{Subtopology, TaskIds, 
 use crate::TopicPartition;
 use crate::group::heartbeats::assignment::Assignment;
 
-/// What a member does with a task. One that changes its role is given up, and assigned anew.
+/// Role of a task. A task that changes role is revoked and reassigned.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Role {
     #[default]
@@ -26,7 +26,7 @@ pub(super) type Tasks = Assignment<Kind>;
 /// The number of partitions of each topic.
 pub(super) type Counts = HashMap<Str, i32>;
 
-/// The tasks that an answer assigns; `None`: the same as before.
+/// Returns the tasks that `response` assigns, or `None` if unchanged.
 pub(super) fn assigned(response: &StreamsGroupHeartbeatResponse) -> Option<Tasks> {
     let active = response.active_tasks.as_ref()?.iter().map(|of| (Role::Active, of));
     let standby = response.standby_tasks.iter().flatten().map(|of| (Role::Standby, of));
@@ -37,7 +37,7 @@ pub(super) fn assigned(response: &StreamsGroupHeartbeatResponse) -> Option<Tasks
     Some(tasks)
 }
 
-/// The tasks of one role, for a request.
+/// Lists the tasks of one role for a request.
 pub(super) fn listed(tasks: &Tasks, role: Role) -> Vec<TaskIds> {
     let of_role = tasks.iter().filter(|((of, _), _)| *of == role);
     of_role
@@ -61,7 +61,8 @@ pub(super) fn inputs(of: &Subtopology) -> impl Iterator<Item = &Str> {
     of.source_topics.iter().chain(of.repartition_source_topics.iter().map(|topic| &topic.name))
 }
 
-/// A subtopology has as many tasks as its widest input has partitions: the last ones do not read the other inputs.
+/// Returns a task's input partitions. The largest input sets the task count, so the last tasks skip
+/// smaller inputs.
 fn read_by((id, number): (&Str, i32), topology: &Topology, counts: &Counts) -> Vec<TopicPartition> {
     let topics =
         topology.subtopologies.iter().filter(|of| of.subtopology_id == *id).flat_map(inputs);
@@ -69,7 +70,7 @@ fn read_by((id, number): (&Str, i32), topology: &Topology, counts: &Counts) -> V
     wide.map(|topic| TopicPartition::new(topic.clone(), number)).collect()
 }
 
-/// What the active tasks read.
+/// Returns the input partitions of the active tasks.
 pub(super) fn partitions(
     tasks: &Tasks,
     topology: &Topology,
@@ -123,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn a_task_is_reported_as_held_until_it_is_given_up_and_the_others_stay() {
+    fn task_is_reported_as_owned_until_revoked() {
         let (mut member, now) = (Member::<Kind>::default(), Instant::now());
         let beat = |member: &mut Member<Kind>, target| {
             member.answered((Vec::new(), member.held().clone()), target, now);
